@@ -34,3 +34,5 @@ pub(crate) fn release(buffer: BytesMut) {
         }
     });
 }
+// RENAME all place index
+// RENAME all kept pooled_bytes

@@ -4,7 +4,9 @@ use std::os::fd::{AsFd, AsRawFd as _};
 
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
-/// One in this many descriptors is reserved for log files and inter-node connections.
+/// The reserve for log files and inter-node connections is the descriptor limit divided by this
+/// number.
+// RENAME RESERVED_SHARE RESERVE_DIVISOR
 const RESERVED_SHARE: u64 = 8;
 /// Maximum number of reserved descriptors.
 const RESERVED_MAX: u64 = 512;
@@ -30,6 +32,7 @@ pub fn raise_open_files_limit() -> u64 {
 }
 
 /// Returns the soft limit on open files.
+// RENAME limit open_files_limit
 pub(crate) fn limit() -> u64 {
     getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX)
 }
@@ -65,7 +68,7 @@ mod tests {
     }
 
     #[test]
-    fn reserve_is_one_eighth_for_clients_and_one_sixteenth_for_nodes() {
+    fn reserve_is_halved_for_privileged_listeners() {
         assert_eq!(first_reserved(1024, false), 896);
         assert_eq!(first_reserved(1024, true), 960);
         assert_eq!(first_reserved(1_000_000, false), 999_488);

@@ -342,3 +342,5 @@ mod tests {
         assert!(OsDisk.usage(dir.path()).expect("known").total > 0);
     }
 }
+// RENAME all found metadata
+// RENAME all held guard

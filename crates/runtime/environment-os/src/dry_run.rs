@@ -22,6 +22,7 @@ pub struct DryRunDisk {
     changes: Mutex<BTreeMap<PathBuf, Change>>,
     ignores_locks: bool,
     /// IDs of the processes whose locks were ignored.
+    // RENAME holders lock_holders
     holders: Mutex<BTreeSet<u32>>,
 }
 
@@ -44,6 +45,7 @@ impl DryRunDisk {
     }
 
     /// Returns the IDs of the processes whose locks were ignored.
+    // RENAME holders lock_holders
     pub fn holders(&self) -> BTreeSet<u32> {
         lock(&self.holders).clone()
     }
@@ -57,6 +59,7 @@ impl DryRunDisk {
     }
 
     /// Returns the overlay's entry for `path`, or `None` if the path is unchanged.
+    // RENAME local found change
     fn change_at(&self, path: &Path) -> Option<Change> {
         let changes = self.changes();
         let is_removed = |parent| matches!(changes.get(parent), Some(Change::Removed));
@@ -303,6 +306,7 @@ impl Content {
     }
 }
 
+// RENAME size to_usize
 fn size(len: u64) -> io::Result<usize> {
     usize::try_from(len).map_err(io::Error::other)
 }
@@ -393,6 +397,8 @@ mod tests {
     }
 
     /// Returns the paths and contents of everything under a directory.
+    // RENAME local found files
+    // RENAME content read_tree
     fn content(disk: &dyn Disk, folder: &Path) -> Vec<(PathBuf, Vec<u8>)> {
         let mut found = Vec::new();
         for entry in disk.list(folder).expect("listed") {
@@ -457,3 +463,9 @@ mod tests {
         assert!(dry.lock(&path).is_ok());
     }
 }
+// RENAME all folder dir
+// RENAME all wanted new_len
+// RENAME all named by_name
+// RENAME all held guard
+// RENAME all refused message
+// RENAME all done result

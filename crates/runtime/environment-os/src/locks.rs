@@ -76,8 +76,8 @@ fn lock_both(file: &File) -> io::Result<bool> {
     if is_granted(fcntl_lock(file, NonBlockingLockExclusive))? {
         return Ok(true);
     }
-    // NFS and SMB implement `flock` as a byte-range lock, so the conflict may be with the lock
-    // just taken. There the `fcntl` lock alone excludes both kinds.
+    // NFS and SMB implement `flock` as a byte-range lock, so `fcntl` may have conflicted with the
+    // `flock` just taken. On those file systems, the `fcntl` lock alone excludes both kinds.
     flock(file, Unlock)?;
     if !is_granted(fcntl_lock(file, NonBlockingLockExclusive))? {
         return Ok(false);
@@ -97,6 +97,7 @@ fn is_granted(result: Result<(), Errno>) -> io::Result<bool> {
 
 /// Returns the ID of the process that has locked the file. `None` if there is none, or if it is not
 /// visible, for example from another container.
+// RENAME holder find_lock_holder
 pub(crate) fn holder(file: &Metadata) -> Option<u32> {
     let locks = fs::read_to_string("/proc/locks").unwrap_or_default();
     let device = file.dev();
@@ -120,3 +121,4 @@ pub(crate) fn lock_held_error(process: Option<u32>) -> io::Error {
     );
     io::Error::new(io::ErrorKind::WouldBlock, holder)
 }
+// RENAME all wanted file_key

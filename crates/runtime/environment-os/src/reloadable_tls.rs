@@ -132,3 +132,5 @@ impl ReloadableTls<ClientConfig> {
             .map_err(|error| tls::explain_server_failure(&error))
     }
 }
+// RENAME all rules config
+// RENAME all why reason

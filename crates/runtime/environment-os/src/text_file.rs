@@ -31,6 +31,7 @@ fn decode(bytes: Vec<u8>) -> String {
     }
 }
 
+// RENAME utf16 decode_utf16
 fn utf16(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> String {
     let (pairs, _) = bytes.as_chunks();
     let units = pairs.iter().map(|&pair| unit(pair));

@@ -51,6 +51,7 @@ fn ca() -> Ca {
     CertifiedIssuer::self_signed(params, KeyPair::generate().expect("a key")).expect("signed")
 }
 
+// RENAME signed issue_identity
 fn signed(ca: &Ca, name: &str) -> Identity {
     let mut params = CertificateParams::new(vec!["localhost".to_owned()]).expect("parameters");
     let names = &mut params.distinguished_name;

@@ -12,8 +12,11 @@ use environment::Disk;
 use environment_os::{DryRunDisk, OsDisk};
 use rustix::fs::FlockOperation::NonBlockingLockExclusive;
 
+// RENAME TEST TEST_NAME
 const TEST: &str = "lock_excludes_fcntl_and_flock_in_both_directions";
+// RENAME KIND LOCK_KIND_VAR
 const KIND: &str = "HIGHWATER_TEST_LOCK_KIND";
+// RENAME PATH LOCK_PATH_VAR
 const PATH: &str = "HIGHWATER_TEST_LOCK_PATH";
 
 /// A child process that tries to take a lock, and holds it until dropped.

@@ -80,3 +80,4 @@ fn throttled_client_is_served_again() {
     }
     assert!(driver.stop(Duration::from_secs(5)));
 }
+// RENAME all answer response

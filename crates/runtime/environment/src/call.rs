@@ -77,8 +77,9 @@ pub trait OutgoingRequest: Send + Sync + fmt::Debug {
 
     fn versions(&self) -> Versions;
 
-    /// Encodes the header and body. An implementation may use its own correlation ID if that is
-    /// unique on the lane. Fails if the request sets a field that `version` does not have.
+    /// Encodes the header and body. An implementation may ignore `correlation_id` and use another
+    /// ID that is unique on the lane. Fails if the request sets a field that `version` does not
+    /// have.
     fn encode(&self, version: i16, correlation_id: i32) -> Result<Frame, EncodeError>;
 }
 
@@ -129,14 +130,14 @@ pub struct Call {
     pub peer: BrokerId,
     pub endpoint: Endpoint,
     pub role: Role,
-    /// Separates long polls from short requests.
+    /// Selects the connection, so that long polls do not delay short requests.
     pub lane: Lane,
     pub request: Arc<dyn OutgoingRequest>,
     /// When to report [`CallError::TimedOut`] if the call makes no progress.
     ///
-    /// The time until the deadline is granted again when the connection is established, when the
-    /// request is sent and, except on control lanes, while a large request or response is being
-    /// transferred. A request that times out closes its connection.
+    /// The timeout restarts when the connection is established and when the request is sent. Except
+    /// on control lanes, it also restarts while a large request or response is being transferred. A
+    /// request that times out closes its connection.
     pub deadline: Instant,
 }
 

@@ -80,11 +80,11 @@ pub trait Disk: Send + Sync + fmt::Debug {
     /// Returns the size and free space of the volume that holds `path`.
     fn usage(&self, path: &Path) -> io::Result<DiskUsage>;
 
-    /// Returns an ID for the current boot and the mount that holds `path`. If it is unchanged after
-    /// a process crash, all written data is still there, flushed or not (a *warm* restart).
+    /// Returns an ID for the current boot and the mount that holds `path`. If the ID is unchanged
+    /// after a process crash, all written data is still there, flushed or not (a *warm* restart).
     ///
-    /// The first word identifies the boot. If the system cannot distinguish this mount from an
-    /// earlier mount of the same volume, the rest differs on every call.
+    /// The first word of the ID identifies the boot. If the system cannot distinguish this mount
+    /// from an earlier mount of the same volume, the rest of the ID differs on every call.
     fn boot_and_mount_id(&self, path: &Path) -> io::Result<String>;
 
     /// Locks the file at `path` until the returned guard is dropped. Fails with `WouldBlock` if it
@@ -116,8 +116,8 @@ pub trait Disk: Send + Sync + fmt::Debug {
 /// Long-running file I/O, such as verifying part of a log. It runs on a thread dedicated to the
 /// disk that holds the files.
 pub trait Job: Send + Sync + fmt::Debug {
-    /// Returns one of the files, which identifies the disk. The jobs of a disk run one at a time.
-    /// A job that returns `None` does not queue behind them: it runs in a pool of its node.
+    /// Returns any file of the job, which identifies the disk. Jobs on the same disk run one at a
+    /// time. A job that returns `None` runs in a separate per-node thread pool instead.
     fn file(&self) -> Option<&Arc<dyn File>>;
 
     /// Runs the job. If it fails for lack of file descriptors ([`is_out_of_descriptors`]), it is

@@ -16,9 +16,10 @@ pub enum Lane {
     Forward,
     /// Long polls of a follower.
     Fetch,
-    /// Long polls of a follower for partitions whose records count only once they are flushed.
+    /// Long polls of a follower for partitions whose records must be flushed before they count as
+    /// replicated.
     FetchFlushed,
-    /// Fetches of a follower for partitions in which it is outside the ISR.
+    /// Follower fetches for partitions in which the follower is not in the ISR.
     CatchUp,
     /// Fetches that replace corrupt records.
     Repair,

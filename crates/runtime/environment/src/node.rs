@@ -107,8 +107,8 @@ pub enum Reply {
     AuthenticationFailed(Frame, String),
     /// The response will follow as an [`Output::Reply`].
     Later,
-    /// Like [`Reply::Later`], but the node has dropped the request's buffer. It may also be sent as
-    /// an [`Output::Reply`] ahead of the response.
+    /// Like [`Reply::Later`], but the node has dropped the request's buffer, so its memory can be
+    /// released. May also be sent as an [`Output::Reply`] ahead of the response.
     Parked {
         /// The memory that the waiting request still uses.
         held_bytes: usize,

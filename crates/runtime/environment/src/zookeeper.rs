@@ -89,16 +89,18 @@ impl fmt::Debug for ZookeeperCredentials {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ZookeeperClientTls {
     /// `zookeeper.ssl.truststore.location`: a PEM file with the trusted CA certificates.
+    // RENAME trust truststore_path
     pub trust: PathBuf,
     /// `zookeeper.ssl.keystore.location`: a PEM file with this node's certificate and private key,
     /// for servers that require client authentication.
+    // RENAME identity keystore_path
     pub identity: Option<PathBuf>,
     /// `zookeeper.ssl.endpoint.identification.algorithm`: whether the server's certificate must
     /// match its host name.
     pub verifies_host: bool,
     /// Whether `zookeeper.ssl.enabled.protocols` includes TLS 1.2.
     pub allows_1_2: bool,
-    /// Whether it includes TLS 1.3.
+    /// Whether `zookeeper.ssl.enabled.protocols` includes TLS 1.3.
     pub allows_1_3: bool,
 }
 
@@ -346,9 +348,9 @@ pub enum SessionState {
 pub enum Change {
     Created,
     Deleted,
-    /// Its data was replaced.
+    /// The znode's data was replaced.
     Data,
-    /// Its list of children changed. Reported only by non-recursive watches.
+    /// The znode's list of children changed. Reported only by non-recursive watches.
     Children,
 }
 

@@ -100,3 +100,4 @@ mod tests {
         assert_eq!(guaranteed_version(ApiKey::Fetch, MetadataVersion(7)), None);
     }
 }
+// RENAME all known key

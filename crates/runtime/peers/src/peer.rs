@@ -18,7 +18,7 @@ use crate::sasl::SaslExchange;
 use crate::versions::{SupportedVersions, VersionCache, api_versions_request};
 
 /// How often a driver repeats a connection attempt that gets no response, until
-/// [`Limits::dial_max`] has passed.
+/// [`Limits::dial_timeout`] has passed.
 pub const CONNECT_RETRY_INTERVAL: Duration = Duration::from_millis(500);
 
 /// Limits for an outgoing connection.
@@ -289,6 +289,7 @@ impl Peer {
         });
     }
 
+    // RENAME correlation_id allocate_correlation_id
     fn correlation_id(&mut self) -> i32 {
         self.next_correlation_id = self.next_correlation_id.wrapping_add(1) & i32::MAX;
         self.next_correlation_id
@@ -477,8 +478,8 @@ impl Peer {
     pub fn on_written(&mut self, now: Instant, bytes: u64) {
         self.last_used = now;
         self.writer.advance(bytes);
-        // The socket buffer accepts further requests even if the peer is dead, so they must not
-        // extend an earlier call.
+        // The socket buffer accepts further requests even if the peer is dead, so writing them must
+        // not extend the timeout of an earlier call.
         if self.in_flight.len() == 1 {
             self.record_transfer(now, bytes);
         }
@@ -513,6 +514,7 @@ impl Peer {
 }
 
 /// Returns the correlation ID from bytes 4 to 8 of a request, which may span pieces.
+// RENAME correlation_id read_correlation_id
 fn correlation_id(frame: &Frame) -> Option<i32> {
     let mut head = [0_u8; 8];
     let mut filled = 0;
@@ -534,3 +536,11 @@ mod timeouts;
 
 #[cfg(test)]
 mod tests;
+// RENAME all offered supported
+// RENAME all is_refused is_unsupported
+// RENAME all refused unsupported
+// RENAME all own assigned_id
+// RENAME all asked kind
+// RENAME all attempt sasl_client
+// RENAME all place slot
+// RENAME all some chunk

@@ -32,8 +32,8 @@ impl<R: Request + Debug + Send + Sync> OutgoingRequest for NegotiatedRequest<R> 
 }
 
 /// Wraps a request so that it is sent in the highest version that both nodes support. `level` is
-/// the cluster's metadata version, if known. It determines the version to use until the peer has
-/// reported its own.
+/// the cluster's metadata version, if known. It determines which API version is used until the
+/// peer's ApiVersions response arrives.
 pub fn negotiated_request<R>(
     request: R,
     client_id: &'static str,

@@ -14,6 +14,7 @@ const AUTHENTICATE_VERSION: i16 = 1;
 /// A SASL exchange in progress.
 #[derive(Debug)]
 pub(crate) struct SaslExchange {
+    // RENAME attempt client
     attempt: SaslClient,
     /// The next SASL token, or `None` until the peer has accepted the mechanism.
     message: Option<Vec<u8>>,
@@ -103,6 +104,8 @@ impl SaslExchange {
     }
 }
 
+// RENAME encoded encode_sasl_request
 fn encoded<R: Request>(version: i16, correlation_id: i32, request: &R) -> Option<Frame> {
     encode_request(version, correlation_id, Some("highwater"), request).ok()
 }
+// RENAME all attempt client

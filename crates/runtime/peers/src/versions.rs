@@ -102,3 +102,5 @@ impl VersionCache {
         offered
     }
 }
+// RENAME all place index
+// RENAME all offered supported

@@ -1,11 +1,11 @@
 //! Memory for requests in flight, shared by all connections.
 //!
-//! Bytes are charged when they arrive, not when they are announced. Above the limit, a connection
-//! reads only while it holds at most [`SMALL_BYTES_MAX`], or with an [`Overdraft`] for one request,
-//! so that partly received requests cannot deadlock. Clients share one overdraft. Replication and
-//! control requests have a reserve of their own, a quarter of the limit, so that they never wait
-//! for clients. Memory stays below the limit plus the reserve, two requests, and a little per
-//! connection.
+//! Bytes are charged as they arrive, not when the length prefix announces them. Above the limit, a
+//! connection may read only while it holds at most [`SMALL_BYTES_MAX`], or if it has an
+//! [`Overdraft`]: permission to finish one request, so that partly received requests cannot
+//! deadlock. Clients share one overdraft. Replication and control requests have a separate reserve,
+//! a quarter of the limit, so that they never wait for clients. Memory stays below the limit plus
+//! the reserve, two requests, and a small amount per connection.
 
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Mutex, PoisonError};
@@ -23,7 +23,7 @@ pub(crate) struct Overdraft {
     bytes: u64,
 }
 
-/// Grants overdrafts while their sum is below its limit.
+/// A pool of overdrafts. It grants them while their total size is below `bytes_max`.
 #[derive(Debug)]
 struct Reserve {
     bytes_max: u64,
@@ -56,7 +56,7 @@ impl Budget {
         Self {
             bytes_max,
             used_bytes: AtomicU64::new(0),
-            // Any request exhausts one byte, so clients get one overdraft at a time.
+            // With a one-byte limit, only one client can have an overdraft at a time.
             client_reserve: Reserve::new(1),
             cluster_reserve: Reserve::new(bytes_max / 4),
             has_waiters: AtomicBool::new(false),

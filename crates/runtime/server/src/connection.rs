@@ -65,7 +65,8 @@ pub enum CloseReason {
     ReplyTooLong(u64),
     /// The connection was idle for `connections.max.idle.ms`.
     Idle(Duration),
-    /// A large, partly received request stalled while others were waiting for its memory.
+    /// The client stopped sending in the middle of a large request while other requests were
+    /// waiting for memory.
     Stalled,
     /// An unauthenticated client sent a request with an invalid length.
     FrameBeforeAuthentication(FrameError),
@@ -122,7 +123,9 @@ impl fmt::Display for CloseReason {
 /// A request that has started but whose response has not been written yet.
 #[derive(Debug)]
 struct Slot {
+    // RENAME charged charged_bytes
     charged: usize,
+    // RENAME turn concurrency
     turn: Concurrency,
     /// `None` until the request completes.
     reply: Option<Reply>,
@@ -131,6 +134,7 @@ struct Slot {
 /// A received request that must wait for earlier ones to complete.
 #[derive(Debug)]
 struct BlockedRequest {
+    // RENAME charged charged_bytes
     charged: usize,
     frame: Bytes,
 }
@@ -161,9 +165,11 @@ pub struct Connection {
     speaks_kafka: bool,
     /// Sequence number of the first slot.
     first_sequence: u64,
+    // RENAME charged_pending pending_request_bytes
     charged_pending: usize,
     overdraft: Option<Overdraft>,
-    /// The last read was denied for lack of memory, so the client is not the cause of a stall.
+    /// Whether the last read was denied for lack of memory. If so, a lack of progress is not the
+    /// client's fault.
     was_denied_memory: bool,
     last_progress: Instant,
     last_stall_check: Instant,
@@ -530,3 +536,8 @@ mod memory;
 
 #[cfg(test)]
 mod tests;
+// RENAME all turn concurrency
+// RENAME all held request
+// RENAME all refusal failure_response_at
+// RENAME all is_missing is_unauthenticated
+// RENAME all is_next_known is_next_complete

@@ -11,8 +11,8 @@ use protocol::{ApiKey, Listener};
 pub(crate) enum Concurrency {
     /// Starts only when no earlier request is in flight.
     Exclusive,
-    /// May overlap with requests of the same API. Produce appends in arrival order, and a Fetch
-    /// completes an earlier one in its session.
+    /// May overlap with requests of the same API. This is safe because Produce requests append in
+    /// arrival order, and a Fetch request completes any earlier fetch in its session.
     SameApi(ApiKey),
     /// Never waits for or blocks another request. Used for controller APIs, which the controller
     /// processes in arrival order.
@@ -66,6 +66,7 @@ impl Pipeline {
 mod tests {
     use super::*;
 
+    // RENAME turn concurrency_of
     fn turn(api: ApiKey) -> Concurrency {
         Concurrency::of(&api.code().to_be_bytes())
     }
@@ -107,3 +108,6 @@ mod tests {
         );
     }
 }
+// RENAME all turn concurrency
+// RENAME all turns pipeline
+// RENAME all joins can_overlap

@@ -9,7 +9,7 @@ use protocol::{ApiKey, Listener};
 pub(crate) enum Traffic {
     /// Requests of clients, including forwarded ones.
     Client,
-    /// Replication and control requests, which client requests wait for.
+    /// Replication and control requests. Client requests cannot complete without them.
     Cluster,
 }
 

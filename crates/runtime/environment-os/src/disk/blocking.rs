@@ -2,7 +2,8 @@
 
 use tokio::runtime::{Handle, RuntimeFlavor};
 
-/// Runs `flush`. A data thread first passes its other tasks to a replacement thread.
+/// Runs `flush`. On a data thread, the other tasks are first moved to a replacement thread.
+// RENAME wait_for run_blocking
 pub(super) fn wait_for<T>(flush: impl FnOnce() -> T) -> T {
     match Handle::try_current().map(|runtime| runtime.runtime_flavor()) {
         Ok(RuntimeFlavor::MultiThread) => tokio::task::block_in_place(flush),

@@ -20,8 +20,8 @@ pub(super) fn read(path: &Path) -> io::Result<String> {
     format_id(boot.trim(), &stat)
 }
 
-/// The labels ensure that the result never equals the id written by an earlier release, which
-/// contained the reusable mount id.
+/// Formats the ID. Its parts are labelled, so that it never equals an ID written by an earlier
+/// release, which contained the reusable mount ID.
 fn format_id(boot: &str, stat: &Statx) -> io::Result<String> {
     let returned = StatxFlags::from_bits_retain(stat.stx_mask);
     if !returned.contains(MNT_ID_UNIQUE) {
@@ -44,6 +44,7 @@ fn format_id(boot: &str, stat: &Statx) -> io::Result<String> {
 mod tests {
     use super::*;
 
+    // RENAME two_ids format_id_twice
     fn two_ids(mask: StatxFlags) -> [String; 2] {
         let mut stat = rustix::fs::statx(CWD, "/", AtFlags::empty(), mask).expect("statx");
         stat.stx_mask = mask.bits();
@@ -65,3 +66,4 @@ mod tests {
         }
     }
 }
+// RENAME all wanted mask

@@ -131,3 +131,6 @@ pub(super) async fn dial(
         }
     }
 }
+// RENAME all why reason
+// RENAME all near client_end
+// RENAME all far server_end

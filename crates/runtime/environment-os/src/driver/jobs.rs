@@ -103,3 +103,5 @@ fn warn_out_of_descriptors() {
          Raise the limit (ulimit -n, LimitNOFILE of systemd), or close connections"
     );
 }
+// RENAME all of device_of
+// RENAME all warned last_warning

@@ -204,9 +204,9 @@ async fn accept(
     }
 }
 
-/// Waits until the listener's and the node's connection rates allow another connection, which also
-/// delays the accept loop. If the client's address exceeds its own rate, returns `None` and closes
-/// the connection after a delay.
+/// Waits until the connection rate limits of the listener and the node allow another connection,
+/// which also delays the accept loop. If the client's address exceeds its per-IP rate, returns
+/// `None` and closes the connection after a delay.
 async fn enforce_connection_rates(
     shared: &Arc<Shared>,
     node: usize,
@@ -327,3 +327,8 @@ mod tests {
         assert_eq!(waiting.len(), 3);
     }
 }
+// RENAME all own bound_endpoint
+// RENAME all warned last_warning
+// RENAME all refusal close_delay
+// RENAME all why reason
+// RENAME all in_time try_connect

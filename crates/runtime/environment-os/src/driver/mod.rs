@@ -240,3 +240,4 @@ impl Driver {
 
 #[cfg(test)]
 mod tests;
+// RENAME all firsts initial_outputs

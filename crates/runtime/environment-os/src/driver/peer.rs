@@ -19,7 +19,7 @@ use super::shared::{Shared, lock};
 use super::stream::Stream;
 use crate::buffers;
 
-/// Maximum timer duration. Later deadlines take several rounds.
+/// Maximum timer duration. The timer is set repeatedly to reach a later deadline.
 const SLEEP_MAX: Duration = Duration::from_secs(3600);
 
 /// Passes calls to the task of their connection.
@@ -313,3 +313,6 @@ impl Future for PeerTask {
         }
     }
 }
+// RENAME all any progressed
+// RENAME all why reason
+// RENAME all login sasl_client

@@ -24,6 +24,7 @@ struct Queue {
 #[derive(Default)]
 struct Pool {
     queue: Mutex<Queue>,
+    // RENAME arrived job_available
     arrived: Condvar,
 }
 
@@ -142,3 +143,5 @@ mod tests {
         pools.stop();
     }
 }
+// RENAME all again relocked
+// RENAME all waited wait_result

@@ -321,6 +321,7 @@ mod tests {
         [127, 0, 0, last].into()
     }
 
+    // RENAME opened open_slot
     fn opened(quotas: &Arc<Quotas>, spared: bool, last: u8) -> Slot {
         match quotas.try_acquire_slot(&listener(spared), address(last)) {
             SlotResult::Open(slot) => slot,
@@ -350,7 +351,7 @@ mod tests {
     }
 
     #[test]
-    fn idlest_clients_are_evicted_for_broker_or_lowered_limit() {
+    fn least_recently_used_clients_are_evicted_when_over_limit() {
         let quotas = quotas(Quota {
             total: 3,
             ..Quota::default()
@@ -411,3 +412,11 @@ mod tests {
         assert_eq!(rarely.try_log(start + 2 * LOG_INTERVAL), Some(0));
     }
 }
+// RENAME all spared is_protected
+// RENAME all left_out suppressed_count
+// RENAME all own override_limit
+// RENAME all wanted evict_count
+// RENAME all ending already_closing
+// RENAME all rarely limiter
+// RENAME all refused is_rejected
+// RENAME all last last_octet

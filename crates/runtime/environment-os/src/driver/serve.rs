@@ -22,7 +22,7 @@ use super::warm::CacheWarmer;
 use crate::buffers;
 use crate::reloadable_tls::FailedHandshake;
 
-/// Maximum timer duration. Later deadlines take several rounds.
+/// Maximum timer duration. The timer is set repeatedly to reach a later deadline.
 const SLEEP_MAX: Duration = Duration::from_secs(24 * 3600);
 
 /// Spawns the task for a connection. A TCP connection first waits for a slot under the node's
@@ -106,7 +106,7 @@ fn identify_client(shared: &Shared, client: &NewClient<'_>, stream: &Stream) -> 
             client.audit_rejection(now, why);
             client.log_failure(now, &format_args!("connection closed: {why}"));
         }
-        // With SASL, authentication is still to come.
+        // On a SASL listener, the client authenticates later.
         Ok(principal) if client.listener.has_sasl || *principal == Principal::anonymous() => {}
         Ok(principal) => client.audit_login(principal),
     }
@@ -187,6 +187,7 @@ struct ConnectionTask {
     sleep: Pin<Box<Sleep>>,
     /// When `sleep` fires, on the node's clock.
     sleeps_until: Instant,
+    // RENAME warming cache_warmer
     warming: CacheWarmer,
     /// Whether all written data has been passed to the kernel.
     is_flushed: bool,
@@ -196,6 +197,7 @@ struct ConnectionTask {
 
 impl ConnectionTask {
     /// Passes all complete requests to the node. Returns whether there were any.
+    // RENAME handle handle_requests
     fn handle(&mut self) -> bool {
         let mut any = false;
         while let Some((id, request)) = self.machine.next_request() {
@@ -264,8 +266,8 @@ impl ConnectionTask {
         }
     }
 
-    /// Moves the timer forward if the deadline is now earlier; a timer that fires too early is
-    /// simply set again. Returns whether throttling has just ended.
+    /// Resets the timer if the deadline is now earlier; a timer that fires too early is simply set
+    /// again. Returns whether throttling has just ended.
     fn poll_deadline(&mut self, cx: &mut Context<'_>) -> bool {
         while self.machine.closing().is_none() {
             // A new throttle period must be started immediately.
@@ -273,8 +275,8 @@ impl ConnectionTask {
             if !is_due && self.machine.deadline() < self.sleeps_until {
                 let now = self.shared.now().instant;
                 let wait = self.machine.deadline().since(now).min(SLEEP_MAX);
-                // Not later than a deadline in the past, which would reset the timer on every
-                // wakeup.
+                // Never store a time after the deadline. If the deadline has passed, that would
+                // reset the timer on every wakeup.
                 self.sleeps_until = self.machine.deadline().min(now + wait);
                 self.sleep
                     .as_mut()
@@ -351,3 +353,7 @@ mod tests {
         assert!(!is_unauthenticated(&info));
     }
 }
+// RENAME all why reason
+// RENAME all any progressed
+// RENAME all serving task
+// RENAME all ended result

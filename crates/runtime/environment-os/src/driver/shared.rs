@@ -231,8 +231,9 @@ pub(super) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// Returns a node's initial connection limits. A privileged listener is protected only if clients
-/// have a different one.
+/// Returns a node's initial connection limits. A privileged listener is exempt from
+/// `max.connections` only if clients have a separate listener.
+// RENAME quotas initial_quotas
 fn quotas(settings: &DriverSettings, listeners: &[BoundListener]) -> Arc<Quotas> {
     let quota = Quota {
         total: settings.connections_max,
@@ -380,6 +381,7 @@ impl Shared {
         &self.connections
     }
 
+    // RENAME local find_local_listener
     pub(super) fn local(&self, endpoint: &Endpoint) -> Option<(usize, ListenerInfo)> {
         self.local.get(endpoint).cloned()
     }
@@ -464,7 +466,7 @@ impl Shared {
         self.execute(node, &mut out, own);
     }
 
-    /// Executes a node's outputs. `own` is the connection that the calling task serves; its replies
+    /// Executes a node's outputs. Replies to `current_connection`, which the calling task serves,
     /// bypass the mailbox.
     pub(super) fn execute(
         self: &Arc<Self>,
@@ -533,18 +535,21 @@ impl Shared {
         &self.readers
     }
 
+    // RENAME local ended reason
     pub(super) fn request_exit(&self, ended: ExitReason) {
         lock(&self.exit_reason).get_or_insert(ended);
         self.changed.notify();
     }
 
     /// Waits until a node is ready. Returns `false` if an exit has been requested.
+    // RENAME local ended is_exiting
     pub(super) fn wait_for_ready(&self) -> bool {
         let ended = || lock(&self.exit_reason).is_some();
         self.wait_until(|| self.ready.load(Ordering::Relaxed) || ended());
         !ended()
     }
 
+    // RENAME local ended reason
     pub(super) fn wait_for_exit(&self) -> ExitReason {
         loop {
             self.wait_until(|| lock(&self.exit_reason).is_some());
@@ -597,3 +602,8 @@ pub(super) fn exit_on_signals(shared: &Arc<Shared>) -> io::Result<()> {
     });
     Ok(())
 }
+// RENAME all own current_connection
+// RENAME all place index
+// RENAME all held guard
+// RENAME all entered result
+// RENAME all left remaining

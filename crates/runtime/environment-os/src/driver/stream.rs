@@ -178,6 +178,7 @@ fn require_progress(sent: io::Result<usize>) -> io::Result<u64> {
     }
 }
 
+// RENAME file as_os_file
 fn file(range: &FileRange) -> Option<&OsFile> {
     range.source.as_any().downcast_ref()
 }
@@ -228,7 +229,8 @@ fn poll_copy(
     writer: &FrameWriter,
     is_copied: impl Fn(&FileRange) -> bool,
 ) -> Poll<io::Result<u64>> {
-    // Flush first, because bytes that the stream cannot take would have to be read again.
+    // Flush first, because any bytes that the stream does not accept must be read from the file
+    // again.
     ready!(Pin::new(&mut *stream).poll_flush(cx))?;
     COPIED.with_borrow_mut(|buffer| {
         let len = writer.copy_front(buffer, is_copied)?;
@@ -237,3 +239,5 @@ fn poll_copy(
             .map(require_progress)
     })
 }
+// RENAME all shown certificates
+// RENAME all wanted remaining

@@ -29,9 +29,9 @@ enum NodeEvent {
     JobCompleted(JobId),
 }
 
-/// A node that acts on the first byte after the 8-byte request header: `e` echoes, `p` parks, `r`
-/// releases the parked requests in reverse order, `n` sends no response, `d` panics and `f` sends a
-/// file. Anything else closes the connection.
+/// A node that acts on the first byte after the 8-byte request header: `e` echoes, `p` delays the
+/// response ("parks" the request), `r` responds to the parked requests in reverse order, `n` sends
+/// no response, `d` panics and `f` sends a file. Anything else closes the connection.
 struct TestNode {
     parked: Mutex<Vec<(RequestId, Bytes)>>,
     events: Mutex<Sender<NodeEvent>>,
@@ -40,6 +40,7 @@ struct TestNode {
 }
 
 impl TestNode {
+    // RENAME local seen event
     fn report(&self, seen: NodeEvent) {
         let _ = lock(&self.events).send(seen);
     }
@@ -116,6 +117,7 @@ struct Fixture {
     _dir: tempfile::TempDir,
 }
 
+// RENAME local seen events
 fn start_fixture(settings: DriverSettings) -> Fixture {
     let dir = tempfile::tempdir().expect("a directory");
     let content: Vec<u8> = (0..5_000_000_u32)
@@ -370,6 +372,7 @@ fn connection_above_per_ip_limit_is_closed() {
 }
 
 #[test]
+// RENAME local seen events
 fn connection_above_total_limit_waits_for_free_slot() {
     let running = start_fixture(DriverSettings {
         connections_max: 2,
@@ -451,6 +454,7 @@ fn requests_above_memory_limit_wait_and_then_complete() {
 }
 
 #[test]
+// RENAME local seen events
 fn calls_work_over_tcp_and_in_memory_and_report_failures() {
     let running = start_fixture(DriverSettings::default());
     let mut expected = Vec::new();
@@ -599,3 +603,11 @@ fn flushes_and_jobs_wait_for_file_descriptors() {
     assert_eq!(running.next(), NodeEvent::JobCompleted(JobId(2)));
     assert_eq!(*lock(&directory.failures_left), [0; 0]);
 }
+// RENAME all running fixture
+// RENAME all toy node
+// RENAME all patience timeout
+// RENAME all answered echo_request
+// RENAME all word command
+// RENAME all words commands
+// RENAME all near caller
+// RENAME all far callee

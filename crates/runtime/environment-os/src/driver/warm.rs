@@ -68,7 +68,8 @@ impl CacheWarmer {
     }
 }
 
-/// Reads a range into the page cache. The file records an error, and the next fetch reports it.
+/// Reads a range into the page cache. A read error is recorded in the file handle and reported by
+/// the next fetch.
 fn load_into_page_cache(range: &FileRange) {
     let mut chunk = vec![0; usize::try_from(range.len.min(CHUNK_BYTES)).unwrap_or(0)];
     let mut done = 0;

@@ -55,3 +55,8 @@ impl Peer {
         self.authentication_error.take()
     }
 }
+// RENAME all attempt client
+// RENAME all question request
+// RENAME all login exchange
+// RENAME all why reason
+// RENAME all early delay

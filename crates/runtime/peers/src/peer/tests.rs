@@ -127,6 +127,7 @@ fn versions_response(correlation_id: i32, highest: i16) -> Vec<u8> {
     [&len.to_be_bytes()[..], &frame].concat()
 }
 
+// RENAME connected connected_peer
 fn connected(known: &VersionCache, first: Call) -> Peer {
     let mut peer = peer(Limits::default(), known);
     peer.call(NOW, first);
@@ -451,7 +452,7 @@ fn connection_setup_does_not_use_up_the_timeout_of_a_request() {
 }
 
 #[test]
-fn dial_outlives_its_call_and_serves_the_next_one() {
+fn dial_continues_after_call_timeout_and_serves_next_call() {
     let mut peer = peer(Limits::default(), &VersionCache::default());
     peer.call(NOW, call(1, 11, NOW + SECOND));
     assert_eq!(peer.next_action(NOW), PeerAction::Dial);
@@ -464,3 +465,10 @@ fn dial_outlives_its_call_and_serves_the_next_one() {
     peer.feed(later, &response(12));
     assert_eq!(outcomes(&mut peer), [(2, Ok(6))]);
 }
+// RENAME all known cache
+// RENAME all question request
+// RENAME all agrees handshake_response
+// RENAME all lets_in success
+// RENAME all refuses failure
+// RENAME all some chunk
+// RENAME all again retried

@@ -98,3 +98,4 @@ impl Peer {
         self.state == State::Down && self.outcomes.is_empty() && self.is_idle(now)
     }
 }
+// RENAME all own state_deadline

@@ -50,9 +50,9 @@ impl Connection {
         self.reader.buffered() + self.charged_pending
     }
 
-    /// Returns the class and the missing bytes of the request being received, if it may use an
-    /// overdraft. It may not while earlier requests are in flight: their responses will free
-    /// memory.
+    /// Returns the traffic class and the number of missing bytes of the partly received request.
+    /// Returns `None` while earlier requests are in flight: completing them will free memory, so no
+    /// overdraft is needed.
     fn overdraft_candidate(&self) -> Option<(Traffic, usize)> {
         let (received, missing) = self.reader.partial_frame()?;
         self.slots
@@ -87,3 +87,4 @@ impl Drop for Connection {
         }
     }
 }
+// RENAME all held held_bytes

@@ -381,8 +381,8 @@ fn send_large(budget: &Arc<Budget>, api: ApiKey, privileged: bool) -> (Connectio
     (connection, !requests.is_empty())
 }
 
-/// Returns a budget and the connections whose waiting requests hold all of it and the clients'
-/// overdraft.
+/// Returns an exhausted budget, and the connections whose pending requests hold its memory and the
+/// client overdraft.
 fn exhausted_budget() -> (Arc<Budget>, Vec<Connection>) {
     let budget = Arc::new(Budget::new(5 * LARGE as u64));
     let producers = (0..6).map(|_| send_large(&budget, ApiKey::Produce, true).0);
@@ -457,3 +457,11 @@ fn client_that_waits_for_memory_is_not_closed_as_stalled() {
     waiting.on_deadline(NOW + STALL_TIMEOUT);
     assert_eq!(waiting.closing(), None);
 }
+// RENAME all says expected
+// RENAME all why reason
+// RENAME all refused rejected
+// RENAME all known authenticated
+// RENAME all owed awaiting_response
+// RENAME all answer response
+// RENAME all everything unlimited
+// RENAME all some chunk

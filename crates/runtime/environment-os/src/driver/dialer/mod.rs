@@ -1,8 +1,9 @@
 //! Opens the outgoing TCP connections of a process, both to other nodes and to ZooKeeper.
 //!
 //! Every dial looks up the host name, but uses the cached addresses if the lookup is slow or fails.
-//! A cached address may belong to another host by now. Its refusal therefore proves nothing, and a
-//! connection to it lasts only until a lookup contradicts it.
+//! A cached address may belong to another host by now. A refused connection therefore does not
+//! prove that the peer is down, and an established one is closed if a later lookup no longer
+//! returns its address.
 
 mod race;
 mod resolver;
@@ -108,8 +109,8 @@ impl Dialer {
     /// Connects to `endpoint`. The caller must apply a timeout.
     ///
     /// `failed_dials` is the number of the caller's consecutive dials that did not yield a working
-    /// connection. It selects the first address, so that one that accepts connections without
-    /// serving them does not hide the others.
+    /// connection. It rotates the order of the addresses, so that an address that accepts
+    /// connections without serving them is not always tried first.
     pub(super) async fn dial(
         &self,
         endpoint: &Endpoint,

@@ -10,7 +10,7 @@ use tokio::net::TcpStream;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until, timeout};
 
-/// Head start of one address over the next.
+/// Delay between the first attempts to two consecutive addresses.
 const ATTEMPT_DELAY: Duration = Duration::from_millis(250);
 /// Lifetime of a repeated attempt, which bounds the number of sockets. The first attempt to an
 /// address has no limit.

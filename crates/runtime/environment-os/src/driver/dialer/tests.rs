@@ -10,7 +10,7 @@ use super::resolver::LOOKUPS_MAX;
 use super::*;
 use crate::driver::shared::lock;
 
-/// Only keeps a failing test from hanging.
+/// Timeout that keeps a failing test from hanging.
 const TEST_TIMEOUT: Duration = Duration::from_secs(20);
 const HOST: &str = "broker.test";
 const FIRST: &str = "127.0.0.2";
@@ -141,7 +141,7 @@ async fn cached_address_is_used_when_the_lookup_hangs_or_fails() {
 }
 
 #[tokio::test]
-async fn refusal_by_a_cached_address_is_not_reported_as_refused() {
+async fn stale_cached_address_never_reports_connection_refused() {
     for behavior in [Behavior::Hang, Behavior::Fail] {
         let error = Fixture::with_cache(behavior).await.dial_error().await;
         assert!(!error.is_refused());
@@ -180,7 +180,7 @@ async fn dial_after_a_failure_starts_with_the_next_address() {
 }
 
 #[tokio::test]
-async fn dial_to_a_silent_address_follows_the_host_to_its_new_one() {
+async fn pending_dial_switches_to_new_address_when_host_moves() {
     let fixture = Fixture::new(Behavior::Resolve(vec![FIRST]));
     let _listeners = (fixture.listen_silently(FIRST), fixture.listen(SECOND));
     let relocate = async {

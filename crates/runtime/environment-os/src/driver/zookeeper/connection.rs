@@ -201,3 +201,7 @@ impl Connection {
 pub(super) fn invalid_data(error: &dyn std::fmt::Display) -> io::Error {
     io::Error::new(io::ErrorKind::InvalidData, error.to_string())
 }
+// RENAME all why reason
+// RENAME all refused to_connect_error
+// RENAME all answer proof
+// RENAME all login credentials

@@ -49,6 +49,8 @@ pub(super) struct Proof {
 }
 
 impl Challenge {
+    // RENAME local strange unsupported
+    // RENAME local is_known is_md5_sess
     pub(super) fn read(token: &[u8]) -> Result<Self, DigestError> {
         if token.is_empty() {
             return Err(DigestError::Unavailable);
@@ -76,6 +78,7 @@ impl Challenge {
         self.respond_with(login, &hexadecimal(nonce), DIGEST_URI)
     }
 
+    // RENAME local shown compute_digest
     fn respond_with(&self, login: &ZookeeperCredentials, client_nonce: &str, uri: &str) -> Proof {
         let realm = self.realm.as_deref().unwrap_or_default();
         let mut user = Md5::new();
@@ -115,6 +118,7 @@ impl Challenge {
 
 impl Proof {
     /// Verifies the server's final token.
+    // RENAME local shown server_proof
     pub(super) fn check(&self, token: &[u8]) -> Result<(), DigestError> {
         let text = String::from_utf8_lossy(token);
         let shown = parse_directives(&text).and_then(|mut directives| directives.remove("rspauth"));
@@ -169,6 +173,7 @@ fn encode_for_digest(text: &str) -> Vec<u8> {
     bytes.unwrap_or_else(|| text.as_bytes().to_vec())
 }
 
+// RENAME hexadecimal to_hex
 fn hexadecimal(bytes: &[u8]) -> String {
     bytes.iter().map(|byte| format!("{byte:02x}")).collect()
 }
@@ -203,6 +208,7 @@ mod tests {
     }
 
     #[test]
+    // RENAME local strange invalid_challenges
     fn malformed_or_unsupported_challenge_is_rejected() {
         assert_eq!(Challenge::read(b""), Err(DigestError::Unavailable));
         let strange: [&[u8]; 6] = [
@@ -237,3 +243,7 @@ mod tests {
         assert_eq!(encode_for_digest("\u{20ac}"), "\u{20ac}".as_bytes());
     }
 }
+// RENAME all place index
+// RENAME all found directives
+// RENAME all about a2
+// RENAME all login credentials

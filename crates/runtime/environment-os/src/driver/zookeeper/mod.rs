@@ -118,3 +118,5 @@ pub(super) fn handle_request(shared: &Arc<Shared>, node: usize, request: Zookeep
         }
     }
 }
+// RENAME all refused unsent
+// RENAME all wishes sender

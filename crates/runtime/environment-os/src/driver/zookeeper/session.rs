@@ -236,8 +236,8 @@ impl Session {
         Err(last)
     }
 
-    /// Tries to resume the session on one server within `share`. Returns `None` if the session has
-    /// expired.
+    /// Tries to resume the session on one server within `server_timeout`. Returns `None` if the
+    /// session has expired.
     async fn try_server(
         &mut self,
         server: &Endpoint,
@@ -296,12 +296,13 @@ impl Session {
         Ok(Some(connection))
     }
 
-    /// Returns whether the session is overdue and `server` has lost transactions that the session
-    /// has seen.
+    /// Returns whether the session timeout has elapsed and `server` has lost transactions that the
+    /// session has seen, for example because it was restored from a backup.
     ///
-    /// Such a server closes the connection without a response, as does one that has no quorum. Only
-    /// in the latter case can the session be resumed later, so a temporary session reads the
-    /// server's last transaction id to tell the two apart.
+    /// Such a server closes the connection without a response, as does a server without a quorum.
+    /// Only in the latter case can the session be resumed later, so a temporary session reads the
+    /// server's last zxid to tell the two apart.
+    // RENAME was_restored server_lost_transactions
     async fn was_restored(&mut self, server: &Endpoint) -> bool {
         if self.zxid == 0 || self.shared.now().instant < self.last_heard + self.timeout {
             return false;
@@ -438,3 +439,11 @@ impl Session {
         Ok(())
     }
 }
+// RENAME all why reason
+// RENAME all said warned_at
+// RENAME all whole total_timeout
+// RENAME all share server_timeout
+// RENAME all answer response
+// RENAME all silence read_timeout
+// RENAME all heard last_received
+// RENAME all by deadline

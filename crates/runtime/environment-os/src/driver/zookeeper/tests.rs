@@ -45,6 +45,9 @@ impl Node for Client {
     fn tick(&self, _: Now, _: &mut Vec<Output>) {}
 }
 
+// RENAME local session session_timeout
+// RENAME local first connection_timeout
+// RENAME open open_session
 fn open(
     servers: &[&TcpListener],
     session: Duration,
@@ -171,8 +174,8 @@ fn respond_at(stream: &mut TcpStream, zxid: i64) -> std::io::Result<()> {
     stream.write_all(&[&length, &request[..4], &zxid.to_be_bytes(), &code].concat())
 }
 
-/// Returns the state of a session that has seen transaction 100 after its server restarts at
-/// `zxid`.
+/// Opens a session that sees transaction 100, restarts its server at `zxid`, and returns the
+/// resulting session state.
 ///
 /// The server rejects the session until the client has opened a temporary one, and resumes it
 /// afterwards.
@@ -217,3 +220,6 @@ fn session_is_resumed_after_a_long_outage_without_data_loss() {
     let state = state_after_restart_at(102);
     assert!(matches!(state, SessionState::Connected { .. }), "{state:?}");
 }
+// RENAME all answer response
+// RENAME all held connections
+// RENAME all why reason

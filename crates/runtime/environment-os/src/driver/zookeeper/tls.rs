@@ -18,6 +18,7 @@ const KEYSTORE: &str = "zookeeper.ssl.keystore.location";
 
 /// Loads the files once for all connections of a session. An error names the setting and the
 /// remedy.
+// RENAME connector build_connector
 pub(super) fn connector(tls: &ZookeeperClientTls) -> Result<TlsConnector, String> {
     let trusted = certificates(TRUSTSTORE, &tls.trust)?;
     let identity = match &tls.identity {
@@ -57,6 +58,7 @@ fn read_pem(setting: &str, path: &Path) -> Result<String, String> {
     read_text(path).map_err(|error| describe_unusable_file(setting, path, &error.to_string()))
 }
 
+// RENAME certificates load_certificates
 fn certificates(setting: &str, path: &Path) -> Result<Vec<CertificateDer<'static>>, String> {
     let text = read_pem(setting, path)?;
     tls::trusted(text.as_bytes(), None)
@@ -64,6 +66,7 @@ fn certificates(setting: &str, path: &Path) -> Result<Vec<CertificateDer<'static
 }
 
 /// Performs the TLS handshake with the server `host`.
+// RENAME encrypt connect_tls
 pub(super) async fn encrypt(
     connector: &TlsConnector,
     host: &str,
@@ -143,3 +146,6 @@ mod tests {
         }
     }
 }
+// RENAME all why reason
+// RENAME all folder dir
+// RENAME all found loaded

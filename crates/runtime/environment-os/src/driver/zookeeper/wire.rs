@@ -59,6 +59,7 @@ fn put_buffer(buffer: &mut BytesMut, data: &[u8]) {
     buffer.put_slice(data);
 }
 
+// RENAME frame encode_frame
 fn frame(write: impl FnOnce(&mut BytesMut)) -> Bytes {
     let mut buffer = BytesMut::new();
     buffer.put_i32(0);
@@ -79,6 +80,7 @@ pub(super) struct Credentials {
 }
 
 /// Encodes the connect request, the first frame of a connection.
+// RENAME connect encode_connect
 pub(super) fn connect(credentials: &Credentials, timeout_ms: i32, last_zxid: i64) -> Bytes {
     frame(|buffer| {
         buffer.put_i32(0);
@@ -135,6 +137,7 @@ pub(super) fn close() -> Bytes {
 }
 
 /// Encodes an operation.
+// RENAME request encode_request
 pub(super) fn request(xid: i32, operation: &Operation, access: &AclPolicy) -> Bytes {
     frame(|buffer| {
         buffer.put_i32(xid);
@@ -280,6 +283,7 @@ fn bool(frame: &mut Bytes) -> DecodeResult<bool> {
     }
 }
 
+// RENAME buffer read_buffer
 fn buffer(frame: &mut Bytes) -> DecodeResult<Bytes> {
     let length = i32(frame)?;
     match usize::try_from(length) {
@@ -289,6 +293,7 @@ fn buffer(frame: &mut Bytes) -> DecodeResult<Bytes> {
     }
 }
 
+// RENAME string read_string
 fn string(frame: &mut Bytes) -> DecodeResult<String> {
     match String::from_utf8(buffer(frame)?.to_vec()) {
         Ok(text) => Ok(text),
@@ -296,6 +301,7 @@ fn string(frame: &mut Bytes) -> DecodeResult<String> {
     }
 }
 
+// RENAME stat read_stat
 fn stat(frame: &mut Bytes) -> DecodeResult<Stat> {
     let (created, modified) = (i64(frame)?, i64(frame)?);
     let (_made_at, _changed_at) = (i64(frame)?, i64(frame)?);
@@ -353,6 +359,7 @@ pub(super) fn decode_message(mut frame: Bytes) -> DecodeResult<ServerMessage> {
     }
 }
 
+// RENAME error error_from_code
 fn error(code: i32) -> ZookeeperError {
     match code {
         -4 | -118 => ZookeeperError::Disconnected,
@@ -503,3 +510,8 @@ mod tests {
         assert!(decode_response(&write, 0, Bytes::from_static(&[0, 0, 0, 15, 0])).is_err());
     }
 }
+// RENAME all what reason
+// RENAME all place length_prefix
+// RENAME all refused first_failure
+// RENAME all grant acl
+// RENAME all any version_or_any
