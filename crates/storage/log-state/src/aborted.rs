@@ -69,7 +69,7 @@ pub fn decode_aborted(content: &[u8]) -> Option<Vec<AbortedTransaction>> {
 pub struct AbortedSearch {
     /// Aborted transactions that overlap the offset range.
     pub transactions: Vec<AbortedTransaction>,
-    /// Whether the indexes of later segments need not be searched.
+    /// Whether the search can stop without reading the indexes of later segments.
     pub is_complete: bool,
 }
 

@@ -44,7 +44,8 @@ impl Activity {
     }
 }
 
-/// Producer states are equal if they reflect the same batches, regardless of local observations.
+/// Always equal: activity is local to a broker, and must not affect the comparison of producer
+/// states.
 impl PartialEq for Activity {
     fn eq(&self, _: &Self) -> bool {
         true

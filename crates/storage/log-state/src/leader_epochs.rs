@@ -88,8 +88,8 @@ impl LeaderEpochs {
         true
     }
 
-    /// Lowers the start of a known epoch to `offset`, where an earlier batch of it was found.
-    /// Returns whether anything changed.
+    /// Lowers the start offset of a known epoch to `offset`, after a batch of that epoch was found
+    /// there. Returns whether anything changed.
     pub fn lower_start(&mut self, epoch: LeaderEpoch, offset: Offset) -> bool {
         let mut entries = self.entries.iter_mut();
         let Some(entry) = entries.find(|it| it.epoch == epoch && it.start_offset > offset) else {
@@ -235,3 +235,10 @@ impl LeaderEpochs {
         }
     }
 }
+// RENAME all known floor_entry
+// RENAME all cut is_truncated
+// RENAME all holder containing_index
+// RENAME all place index
+// RENAME all found parsed_count
+// RENAME all bad bad_line
+// RENAME all at index

@@ -39,8 +39,8 @@ impl BatchMetadata {
     }
 }
 
-/// The state of one producer. Invariant: `batches` holds at most five, oldest first, all of
-/// `epoch`.
+/// The state of one producer. Invariant: `batches` holds at most five batches, oldest first, and
+/// all belong to `epoch`.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct ProducerEntry {
     pub(crate) epoch: ProducerEpoch,

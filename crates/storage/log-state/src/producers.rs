@@ -218,8 +218,8 @@ impl Producers {
         }
     }
 
-    /// Applies a new log start offset. An open transaction whose records are all below it is
-    /// closed, because no consumer can read them and its marker may never arrive.
+    /// Applies a new log start offset. An open transaction whose records are all below that offset
+    /// is closed, because no consumer can read them and its marker may never arrive.
     pub fn on_log_start(&mut self, log_start_offset: Offset) {
         self.on_high_watermark(log_start_offset);
         let entries = &mut self.entries;
@@ -279,3 +279,4 @@ impl Producers {
         self.entries.insert(producer_id, entry);
     }
 }
+// RENAME all is_over is_deleted

@@ -167,3 +167,4 @@ impl Producers {
         Ok(producers)
     }
 }
+// RENAME all found stored_version

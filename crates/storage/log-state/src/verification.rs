@@ -43,8 +43,8 @@ struct PendingVerification {
     guard: VerificationGuard,
     started_at: Timestamp,
     epoch: ProducerEpoch,
-    /// Lowest sequence number seen. That batch may be retried, and later batches must not overtake
-    /// it.
+    /// Lowest sequence number seen. The batch with this number may be retried, and later batches
+    /// must not be appended before it.
     lowest_sequence: i32,
     /// With [`EpochPolicy::Bump`], the producer's first batch must have sequence number zero.
     policy: EpochPolicy,
@@ -152,3 +152,6 @@ impl Verifications {
             .retain(|_, pending| now.0.saturating_sub(pending.started_at.0) < expiration_ms);
     }
 }
+// RENAME all known current_guard
+// RENAME all begins_late skips_sequence_zero
+// RENAME all is_of_next is_for_next_transaction

@@ -63,6 +63,7 @@ impl Producers {
     }
 }
 
+// RENAME precedes can_prepend
 fn precedes(entry: &ProducerEntry, range: &BatchMetadata) -> bool {
     entry.batches.len() < BATCHES_MAX
         && entry
@@ -70,3 +71,4 @@ fn precedes(entry: &ProducerEntry, range: &BatchMetadata) -> bool {
             .front()
             .is_some_and(|first| range.last_offset < first.base_offset())
 }
+// RENAME all range metadata

@@ -8,6 +8,7 @@ use types::{Offset, ProducerEpoch, ProducerId, Timestamp};
 
 const TIME: i64 = 1_700_000_000_000;
 
+// RENAME golden read_golden_file
 fn golden(name: &str) -> Vec<u8> {
     let path = Path::new(env!("CARGO_MANIFEST_DIR"))
         .join("tests/golden")
@@ -75,3 +76,6 @@ fn kafka_transaction_index_round_trips_byte_for_byte() {
     assert_eq!(found(102, 200), (1, false));
     assert_eq!(found(111, 200), (0, false));
 }
+// RENAME all again encoded
+// RENAME all found search_range
+// RENAME all twice duplicate_id

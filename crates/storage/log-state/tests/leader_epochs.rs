@@ -18,6 +18,8 @@ impl Model {
 
     /// Returns the largest epoch up to `epoch` that has a record, and the offset after its last
     /// record.
+    // RENAME local known floor_epoch
+    // RENAME local upto record_count
     fn end_offset_for(&self, epoch: i32) -> Option<EpochEnd> {
         let newest = *self.records.last()?;
         if epoch > newest {
@@ -142,6 +144,8 @@ fn checkpoint_uses_kafka_format() {
 
 /// A crash may leave any prefix of an unflushed file.
 #[test]
+// RENAME local whole encoded
+// RENAME local cut prefix
 fn truncated_checkpoint_is_rejected() {
     let mut epochs = LeaderEpochs::new();
     epochs.assign(LeaderEpoch(0), Offset(0));

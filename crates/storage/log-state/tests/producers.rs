@@ -48,6 +48,9 @@ fn check(producers: &Producers, append: &ProducerAppend) -> Result<SequenceOutco
 
 /// Computes the expected result of appending `next` from the full list of batches and their base
 /// offsets. Returns the original base offset for a duplicate.
+// RENAME local mine producer_batches
+// RENAME local same retained
+// RENAME local twin is_duplicate
 fn model(
     log: &[(ProducerAppend, i64)],
     next: &ProducerAppend,

@@ -9,6 +9,7 @@ use types::{Offset, ProducerEpoch, ProducerId, Timestamp};
 
 const PRODUCER: ProducerId = ProducerId(7);
 
+// RENAME first first_batch
 fn first(epoch: i16, base_sequence: i32) -> FirstBatch {
     FirstBatch {
         producer_id: PRODUCER,
@@ -35,6 +36,7 @@ fn known_producer() -> Producers {
     producers
 }
 
+// RENAME end commit_marker
 fn end(epoch: i16) -> TransactionEnd {
     TransactionEnd {
         producer_id: PRODUCER,
@@ -187,3 +189,4 @@ fn retried_marker_does_not_end_next_transaction() {
     assert!(producers.has_open_transaction(PRODUCER, ProducerEpoch(1)));
     assert!(!producers.has_open_transaction(PRODUCER, ProducerEpoch(0)));
 }
+// RENAME all late stale_guard

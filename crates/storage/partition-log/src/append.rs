@@ -214,6 +214,7 @@ impl PartitionLog {
     }
 
     /// Rolls back a partially written append, unless the disk has failed.
+    // RENAME local before previous_end
     fn roll_back_append(
         &mut self,
         before: Offset,
@@ -404,3 +405,6 @@ impl PartitionLog {
         self.release_reserved()
     }
 }
+// RENAME all placed prepared
+// RENAME all stamped uses_log_append_time
+// RENAME all reachable fits_relative_offset

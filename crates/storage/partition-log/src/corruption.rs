@@ -99,6 +99,7 @@ impl PartitionLog {
     }
 }
 
+// RENAME parse parse_corrupt_range
 fn parse(line: &str) -> Option<CorruptRange> {
     let mut words = line.split_whitespace();
     let mut offset = || words.next()?.parse().ok();
@@ -111,3 +112,4 @@ fn parse(line: &str) -> Option<CorruptRange> {
         bytes: byte()?..byte()?,
     })
 }
+// RENAME all damage range

@@ -211,7 +211,8 @@ impl LogDirectory {
     }
 
     /// Stores a broker registration, in the caller's encoding, before it is sent. Does nothing if
-    /// no previous broker epoch is known, because the next start could not rule out data loss.
+    /// no previous broker epoch is known, because the next start could not rule out data loss
+    /// anyway.
     pub fn save_pending_registration(&self, asked: &str) -> Result<(), LogError> {
         if self.restart.broker_epoch() > BrokerEpoch::NONE {
             pending_registration::write(self.disk(), self.path(), self.restart, asked)?;
@@ -292,8 +293,9 @@ impl LogDirectory {
             .and_then(text_files::read_partition_metadata))
     }
 
-    /// Sets the disk reserve, which is capped at 2% of the volume. Appends that would use it fail
-    /// as if the disk were full, except for those to the metadata log.
+    /// Sets the disk reserve: free space that appends must leave unused, capped at 2% of the
+    /// volume. Appends that would use it fail as if the disk were full, except for appends to the
+    /// metadata log.
     pub fn set_reserve(&self, bytes: u64) {
         self.environment.set_reserve(bytes);
     }
@@ -327,8 +329,8 @@ impl LogDirectory {
         strays.mark_removed(self.disk(), topic_id, partition, wall)
     }
 
-    /// Schedules the removal of stray directories that a metadata record has removed and that are
-    /// at least `kept_ms` old. Returns their number.
+    /// Schedules the removal of stray directories whose topic or replica was deleted by a metadata
+    /// record, and that are at least `kept_ms` old. Returns their number.
     pub fn delete_strays(&self, wall: Timestamp, kept_ms: i64) -> Result<usize, LogError> {
         let due = self
             .environment
@@ -374,8 +376,8 @@ impl LogDirectory {
         Ok((log, recovery))
     }
 
-    /// Stops comparing logs with the checkpoints that were found at startup. To be called once all
-    /// existing replicas are open: the remaining entries belong to deleted topics.
+    /// Stops checking logs for lost records against the checkpoints found at startup. Call this
+    /// once all existing replicas are open: the remaining entries belong to deleted topics.
     pub fn forget_expected_ends(&self) {
         self.expected_ends.clear();
     }
@@ -383,6 +385,7 @@ impl LogDirectory {
     /// Like [`LogDirectory::open_log`], but for the metadata log, which the controller closes after
     /// the broker has closed the directory. It does not prevent a clean shutdown, and is scanned
     /// from its recovery point at every start.
+    // RENAME local other other_restart
     pub fn open_metadata_log(
         &self,
         partition: &TopicPartition,
@@ -534,3 +537,14 @@ pub(crate) fn rename_partition_directory(
     environment.forget(partition);
     Ok(to)
 }
+// RENAME all asked registration
+// RENAME all points recovery_points
+// RENAME all starts log_starts
+// RENAME all marks high_watermarks
+// RENAME all cleaned cleaner_offsets
+// RENAME all dropped deleted
+// RENAME all named candidates
+// RENAME all wanted expected
+// RENAME all made created
+// RENAME all one left
+// RENAME all other right

@@ -23,7 +23,8 @@ use crate::directory::strays::Strays;
 use crate::error::{IoContext, LogError};
 use crate::file_cache::FileCache;
 
-/// State shared by the logs of one directory. No log is locked while one of its locks is held.
+/// State shared by the logs of one directory. Lock order: never lock a log while holding one of the
+/// locks in this struct.
 #[derive(Debug)]
 pub(crate) struct DirectoryState {
     pub(crate) files: Arc<FileCache>,
@@ -141,8 +142,8 @@ impl DirectoryState {
             .store(bytes.max(1), Ordering::Relaxed);
     }
 
-    /// Returns whether the volume is full. That is the case from a rejected append until there is
-    /// room for another of the same size plus a margin, which prevents flapping.
+    /// Returns whether the volume is full. It counts as full from the time an append is rejected
+    /// until there is room for an append of that size plus a margin, which prevents flapping.
     pub(crate) fn is_full(&self) -> bool {
         let refused = self.space.rejected_bytes.load(Ordering::Relaxed);
         if refused == 0 {
@@ -218,18 +219,20 @@ impl FreeSpace {
 /// A wall clock that ignores short-lived jumps.
 ///
 /// A clock that jumps years ahead and back must not make retention delete recent records. A jump of
-/// more than [`WallClock::STEP_MAX`] relative to the monotonic clock is accepted only after it has
-/// lasted for [`WallClock::ACCEPT_JUMP_AFTER`]. Until then the earlier of the two times is used,
-/// because a jump backwards may be the correction of a wrong clock.
+/// more than [`WallClock::JUMP_THRESHOLD`] relative to the monotonic clock is accepted only after
+/// it has lasted for [`WallClock::ACCEPT_JUMP_AFTER`]. Until then the earlier of the two times is
+/// used, because a jump backwards may be the correction of a wrong clock.
 #[derive(Debug, Default)]
 struct WallClock {
     /// The last trusted reading.
     base: Option<Now>,
     /// The first reading after a jump that is not accepted yet.
+    // RENAME stepped pending_jump
     stepped: Option<Now>,
 }
 
 impl WallClock {
+    // RENAME STEP_MAX JUMP_THRESHOLD
     const STEP_MAX: Duration = Duration::from_secs(600);
     const ACCEPT_JUMP_AFTER: Duration = Duration::from_secs(3600);
 
@@ -258,6 +261,7 @@ impl WallClock {
     }
 }
 
+// RENAME advance expected_wall_time
 fn advance(from: Now, to: Instant) -> Timestamp {
     let passed = i64::try_from(to.since(from.instant).as_millis()).unwrap_or(i64::MAX);
     Timestamp(from.wall.0.saturating_add(passed))
@@ -308,3 +312,6 @@ mod tests {
         );
     }
 }
+// RENAME all refused rejected_bytes
+// RENAME all cleaned cleaner_offsets
+// RENAME all passed elapsed_ms

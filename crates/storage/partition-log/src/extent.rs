@@ -12,7 +12,7 @@ use crate::log::PartitionLog;
 pub struct Extent {
     /// Total size of the batches.
     pub bytes: u64,
-    /// Number of their offsets that lie within the range.
+    /// Number of offsets in these batches that lie within the range.
     pub records: u64,
     /// Smallest base timestamp, or [`Timestamp::NONE`] if there are no batches.
     pub first_timestamp: Timestamp,
@@ -35,7 +35,7 @@ impl PartitionLog {
             let end = header.next_offset().min(range.end);
             extent.bytes += header.size_in_bytes() as u64;
             extent.records += u64::try_from(end - first).unwrap_or(0);
-            // In this case the base timestamp field holds the delete horizon.
+            // If a batch has a delete horizon, it is stored in place of the base timestamp.
             let earliest = match header.delete_horizon() {
                 Some(_) => header.max_timestamp,
                 None => header.base_timestamp,

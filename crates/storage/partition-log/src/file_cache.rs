@@ -33,7 +33,7 @@ pub struct FileCache {
     cached: Arc<SharedEntries>,
 }
 
-/// The cache entries, protected by a leaf lock.
+/// The cache entries. No other lock is taken while this one is held.
 #[derive(Debug, Default)]
 struct SharedEntries(Mutex<CacheEntries>);
 
@@ -189,3 +189,5 @@ impl FileCache {
         drop(closed);
     }
 }
+// RENAME all wanted evict_count
+// RENAME all open entries

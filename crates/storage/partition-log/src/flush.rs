@@ -133,8 +133,8 @@ impl PartitionLog {
             }
             files.push(self.files.open(segment.base, FileKind::Log)?);
             if index < last {
-                // Flush the indexes of sealed segments. Below the recovery point, they are rebuilt
-                // only if they turn out to be invalid.
+                // Flush the indexes of sealed segments, because recovery does not rebuild indexes
+                // below the recovery point unless they turn out to be invalid.
                 segment.save_indexes(&self.files)?;
                 if segment.offsets.len() > 0 {
                     files.push(self.files.open(segment.base, FileKind::OffsetIndex)?);
@@ -143,8 +143,8 @@ impl PartitionLog {
                     files.push(self.files.open(segment.base, FileKind::TimeIndex)?);
                 }
             }
-            // Always flush the transaction index. Recovery would not notice a missing entry below
-            // the recovery point, which may be the end of this segment at the next roll.
+            // Always flush the transaction index. The next roll may leave this whole segment below
+            // the recovery point, where recovery would not notice a missing entry.
             if segment.has_unflushed_aborted {
                 files.push(self.files.open(segment.base, FileKind::TransactionIndex)?);
             }
@@ -321,3 +321,4 @@ impl PartitionLog {
         self.segments.shrink_to_fit();
     }
 }
+// RENAME all beside has_unflushed_metadata

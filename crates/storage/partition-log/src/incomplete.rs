@@ -17,8 +17,9 @@ impl PartitionLog {
         self.load_previous_segments(entries);
     }
 
-    /// Durably marks the log as incomplete until [`PartitionLog::finish_copy`], and then empties
-    /// it. The old records remain available to [`PartitionLog::read_previous`].
+    /// Empties the log so that it can be copied from the leader again. The log is first durably
+    /// marked as incomplete, until [`PartitionLog::finish_copy`]. The old records remain available
+    /// to [`PartitionLog::read_previous`].
     pub fn begin_copy(&mut self, now: Now) -> Result<(), LogError> {
         self.ensure_directory()?;
         self.write_marker(INCOMPLETE)?;
@@ -40,14 +41,14 @@ impl PartitionLog {
         self.is_incomplete
     }
 
-    /// Whether files have disappeared whose records another replica may still have.
+    /// Returns whether segment files were lost. Another replica may still have their records.
     #[must_use]
     pub fn has_lost_files(&self) -> bool {
         self.has_lost_files
     }
 
-    /// Durably records that files have disappeared, because the next start could not detect it
-    /// again.
+    /// Durably records that segment files were lost, because the evidence is gone by the next
+    /// start.
     pub(crate) fn record_lost_files(&mut self) -> Result<(), LogError> {
         self.has_lost_files = true;
         let written = self.ensure_directory();
@@ -66,15 +67,16 @@ impl PartitionLog {
         }
     }
 
-    /// Whether the start of this compacted log was ever advanced by retention, by `DeleteRecords`
-    /// or to follow a leader. A start above zero is then no sign of a loss.
+    /// Returns whether retention, `DeleteRecords` or the leader has ever advanced the start offset
+    /// of this compacted log. If so, a start offset above zero does not indicate data loss.
     #[must_use]
     pub fn was_start_advanced(&self) -> bool {
         self.was_start_advanced
     }
 
-    /// Records that the start was advanced on purpose. Logs that were never compacted need no
-    /// marker, and a full disk must not prevent the deletion that frees it.
+    /// Records that the log start offset was advanced deliberately. Logs that were never compacted
+    /// need no marker. A full disk is ignored, so that it cannot prevent the deletion that would
+    /// free space.
     pub(crate) fn record_start_advanced(&mut self) -> Result<(), LogError> {
         if self.exists && !self.was_start_advanced && self.may_have_gaps() {
             match self.create_start_marker() {
@@ -85,8 +87,9 @@ impl PartitionLog {
         Ok(())
     }
 
-    /// Does not flush, because retention must not wait for the disk. Only the name of the marker
-    /// matters, and the checkpoint of the new start offset makes that durable first.
+    /// Creates the marker file without flushing it, because retention must not wait for the disk.
+    /// Only the file's existence matters, and its directory is flushed before the new start offset
+    /// is checkpointed.
     fn create_start_marker(&self) -> Result<(), LogError> {
         let path = self.files.path(START_ADVANCED);
         let opened = self.files.disk().open(&path, OpenMode::Truncate);

@@ -148,7 +148,7 @@ impl<E: Entry> Index<E> {
         Ok(self.last)
     }
 
-    /// Returns the number of entries that satisfy `holds`, and the last of them. As for
+    /// Returns the number of entries that satisfy `predicate`, and the last of them. As for
     /// [`slice::partition_point`], those entries must form a prefix.
     pub(crate) fn partition_point(
         &self,
@@ -253,3 +253,5 @@ fn search<E: Entry>(
             .and_then(|last| block.get(last).copied()),
     ))
 }
+// RENAME all holds predicate
+// RENAME all held matching

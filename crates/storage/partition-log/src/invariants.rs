@@ -5,8 +5,8 @@ use crate::log::PartitionLog;
 impl PartitionLog {
     /// Panics if the offsets of the log contradict each other. Takes constant time.
     ///
-    /// The next append or checkpoint would make such a state durable, whereas a restart recovers
-    /// the log from its files.
+    /// Panicking is safer than continuing: the next append or checkpoint would make the invalid
+    /// state durable, whereas a restart recovers the log from its files.
     #[track_caller]
     pub(crate) fn assert_invariants(&self) {
         let (partition, end) = (&self.files.partition, self.log_end);

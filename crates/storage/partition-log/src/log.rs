@@ -34,12 +34,14 @@ pub struct Recovery {
     pub truncated_bytes: u64,
     /// The offset at which the log was truncated, if it was.
     pub truncated_at: Option<Offset>,
-    /// After a machine crash, the offset below which the log is exactly as it was last written.
-    /// Above it, truncated records may have reappeared. `None` if no write can have been lost.
+    /// After a machine crash, the offset below which the log is known to be intact. Above it,
+    /// records that were truncated before the crash may have reappeared. `None` if no write can
+    /// have been lost.
     pub flushed_end: Option<Offset>,
     /// Corrupt offset ranges. Reading them fails, but the rest of the log is readable.
     pub corrupt_ranges: Vec<Range<Offset>>,
-    /// Offsets below the start or above the end of the log whose files have disappeared.
+    /// Offsets that were lost because segment files at the start or end of the log have
+    /// disappeared.
     pub missing: Option<Range<Offset>>,
 }
 
@@ -132,21 +134,25 @@ pub struct PartitionLog {
     pub(crate) epochs_unsaved: bool,
     pub(crate) producers: Option<Box<Producers>>,
     /// Offsets of the producer snapshots found at startup. Cleared when a snapshot is written.
+    // RENAME found_snapshots startup_snapshots
     pub(crate) found_snapshots: Option<Box<[Offset]>>,
     /// Known corrupt ranges, sorted by offset.
     pub(crate) corrupt_ranges: Vec<CorruptRange>,
-    /// Caches, by the start of a corrupt range, the first offset of the oldest transaction open
-    /// there.
+    /// Maps the start offset of a corrupt range to the first offset of the oldest transaction that
+    /// is open at that point.
     pub(crate) open_transaction_cache: Vec<(Offset, Option<Offset>)>,
     /// Removal deadline and base offset of each deleted segment whose files still exist.
+    // RENAME dropped segments_pending_removal
     pub(crate) dropped: VecDeque<(Instant, Offset)>,
     /// Deletions that `take_deletions` has not returned yet.
     pub(crate) deletions: Vec<Deletion>,
     pub(crate) positions: PositionCache,
     pub(crate) flush: FlushState,
     /// Counts truncations and rebuilt transaction indexes, which invalidate earlier reads.
+    // RENAME truncations truncation_count
     pub(crate) truncations: u64,
     /// Counts segment replacements by compaction, which invalidate file positions.
+    // RENAME replacements replacement_count
     pub(crate) replacements: u64,
     /// Whether segments were replaced since the directory was last flushed. A crash may restore the
     /// old ones.
@@ -155,16 +161,17 @@ pub struct PartitionLog {
     pub(crate) cleaned_end: Offset,
     /// The cleaning that is in progress, if any.
     pub(crate) cleaning: ClaimSlot,
-    /// When the first tombstone or marker in the cleaned segments expires. Zero until a cleaning
-    /// has read them.
+    /// When the first tombstone or transaction marker in the cleaned segments expires. Zero until
+    /// the cleaner has read those segments.
     pub(crate) next_delete_horizon: Option<Timestamp>,
-    /// Whether the log was emptied and is being copied again.
+    /// Whether the log was emptied and is being copied from the leader again.
     pub(crate) is_incomplete: bool,
-    /// The base offsets of the segments that are kept from before that copy, in ascending order.
+    /// Base offsets, in ascending order, of the old segments that are kept while the log is copied
+    /// again.
     pub(crate) previous_segments: Vec<Offset>,
-    /// Whether files have disappeared whose records another replica may still have.
+    /// Whether segment files were lost. Another replica may still have their records.
     pub(crate) has_lost_files: bool,
-    /// Whether the directory has the marker of a log start that was advanced on purpose.
+    /// Whether the `log-start-advanced` marker file exists.
     pub(crate) was_start_advanced: bool,
 }
 
@@ -181,14 +188,17 @@ pub(crate) struct FlushState {
     /// End offset of the flush in flight.
     pub(crate) in_flight: Option<Offset>,
     /// Append time of the oldest record that no flush covers yet.
+    // RENAME waiting_since oldest_unflushed_at
     pub(crate) waiting_since: Option<Instant>,
     /// Whether files were created or renamed since the partition directory was last flushed.
     pub(crate) directory_changed: bool,
     /// Whether the partition directory was created since the log directory was last flushed.
     pub(crate) parent_changed: bool,
     /// Whether the leader epoch checkpoint needs a flush.
+    // RENAME epochs_written epochs_unflushed
     pub(crate) epochs_written: bool,
     /// Whether `partition.metadata` needs a flush.
+    // RENAME id_written topic_id_unflushed
     pub(crate) id_written: bool,
     /// Log end offset at startup, lowered by truncations. Records below it may be on disk even if
     /// they are above the recovery point.
@@ -407,6 +417,7 @@ impl PartitionLog {
     }
 
     /// Creates an empty log that has no directory.
+    // RENAME absent without_directory
     pub(crate) fn absent(
         files: LogFiles,
         config: Arc<LogConfig>,
@@ -483,6 +494,7 @@ impl PartitionLog {
     }
 
     /// Returns the index of the last segment whose base offset is at most `offset`.
+    // RENAME segment_of segment_index_for
     pub(crate) fn segment_of(&self, offset: Offset) -> Option<usize> {
         self.segments
             .partition_point(|segment| segment.base <= offset)
@@ -513,3 +525,4 @@ impl PartitionLog {
             .to_string()
     }
 }
+// RENAME all damage range

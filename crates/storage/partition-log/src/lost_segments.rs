@@ -16,6 +16,7 @@ use crate::names::{DELETED, FileKind, parse_file_name};
 use crate::segment::Segment;
 
 /// Returns the base offsets of the segments that have a time index but no records.
+// RENAME suspect_segments find_possibly_lost_segments
 pub(crate) fn suspect_segments(entries: &[Entry]) -> BTreeSet<Offset> {
     let base_of = |name: &str, kind: FileKind| {
         parse_file_name(name).and_then(|(base, found)| (found == kind).then_some(base))
@@ -35,8 +36,8 @@ pub(crate) fn suspect_segments(entries: &[Entry]) -> BTreeSet<Offset> {
 }
 
 impl PartitionLog {
-    /// Returns the offsets of lost segments below the first one. `recorded_start` is the log start
-    /// offset in the checkpoint.
+    /// Returns the offsets of any segments that were lost before the first remaining segment.
+    /// `recorded_start` is the log start offset in the checkpoint.
     pub(crate) fn find_lost_prefix(
         &self,
         suspects: &BTreeSet<Offset>,
@@ -46,8 +47,8 @@ impl PartitionLog {
         (!lost.is_empty()).then_some(lost)
     }
 
-    /// Records the offsets of lost segments between two others as corrupt, so that reads stop
-    /// there and another replica repairs them.
+    /// Marks the offsets of segments lost from the middle of the log as corrupt, so that reads stop
+    /// there and the records are repaired from another replica.
     pub(crate) fn mark_lost_segments(
         &mut self,
         suspects: &BTreeSet<Offset>,
@@ -68,7 +69,8 @@ impl PartitionLog {
                 Err(LogError::Inconsistent(_)) => base,
                 end => end?,
             };
-            // Otherwise the index was left behind by a truncation or by compaction.
+            // The segment was lost only if the preceding one ends at its base offset. Otherwise the
+            // index was left behind by a truncation or by compaction.
             if end == base {
                 self.corrupt_ranges.push(CorruptRange {
                     offsets: base..next,
@@ -83,7 +85,9 @@ impl PartitionLog {
         Ok(())
     }
 
-    /// Moves a lost range into a new segment if `len` more bytes do not fit into the one before it.
+    /// Prepares to repair the range of a lost segment. If `len` more bytes do not fit into the
+    /// preceding segment, moves the range into a new, empty segment.
+    // RENAME make_room_for make_room_for_repair
     pub(crate) fn make_room_for(
         &mut self,
         damage: CorruptRange,
@@ -99,7 +103,7 @@ impl PartitionLog {
         let Some(next) = self.segments.get(index + 1).map(|next| next.base) else {
             return Ok(damage);
         };
-        // A crash may have come between creating the segment and recording the move.
+        // The new segment already exists if a crash occurred before the move was recorded.
         if !is_lost || (fits && next != base) {
             return Ok(damage);
         }
@@ -126,3 +130,7 @@ impl PartitionLog {
         Ok(moved)
     }
 }
+// RENAME all damage range
+// RENAME all known existing
+// RENAME all suspects lost_candidates
+// RENAME all found parsed_kind

@@ -55,7 +55,8 @@ pub(crate) const CLEANED: &str = ".cleaned";
 pub(crate) const SWAP: &str = ".swap";
 /// Suffix of a segment that is kept while its log is copied again. Kafka ignores it.
 pub(crate) const PREVIOUS: &str = ".previous";
-/// Suffix of a previous segment whose records the leader may have lost. Kafka ignores it.
+/// Suffix of a `.previous` segment that is kept permanently, because the leader may have lost its
+/// records. Kafka ignores it.
 pub(crate) const ORPHANED: &str = ".orphaned";
 /// Suffix of a file that is written and then renamed over the original.
 pub(crate) const TEMPORARY: &str = ".tmp";
@@ -65,11 +66,13 @@ pub(crate) const LEADER_EPOCHS: &str = "leader-epoch-checkpoint";
 pub(crate) const PARTITION_METADATA: &str = "partition.metadata";
 /// Lists the known corrupt ranges. Kafka ignores it.
 pub(crate) const CORRUPT_RANGES: &str = "damaged-ranges";
-/// Present while a log is copied from its leader again; ignored by Kafka.
+/// Marker file that exists while a log is copied from its leader again. Kafka ignores it.
 pub(crate) const INCOMPLETE: &str = "incomplete-copy";
-/// Present once records of a compacted log were deleted on purpose; ignored by Kafka.
+/// Marker file that shows that the start offset of a compacted log was advanced deliberately. Kafka
+/// ignores it.
 pub(crate) const START_ADVANCED: &str = "log-start-advanced";
-/// Present from the discovery of lost files until their records are back or given up.
+/// Marker file that exists from the detection of lost segment files until their records are
+/// restored or found to be unrecoverable.
 pub(crate) const LOST_FILES: &str = "lost-files";
 
 pub(crate) fn file_name(base: Offset, kind: FileKind) -> String {
@@ -225,3 +228,4 @@ mod tests {
         );
     }
 }
+// RENAME all plain is_numeric

@@ -30,6 +30,7 @@ type FileSizes = BTreeMap<FileKind, u64>;
 struct Listing {
     entries: Vec<Entry>,
     /// Base offsets of the segments that may have been lost.
+    // RENAME suspects possibly_lost_segments
     suspects: BTreeSet<Offset>,
 }
 
@@ -144,7 +145,7 @@ impl PartitionLog {
             self.files.remove(&entry.name)?;
         }
         Ok(list()?.map(|entries| {
-            // Finishing a swap puts a segment file back.
+            // Completing a swap may have restored a segment file that seemed to be lost.
             let suspects = &suspects & &suspect_segments(&entries);
             Listing { entries, suspects }
         }))
@@ -209,6 +210,7 @@ impl PartitionLog {
     }
 
     /// Loads the segments, and returns the files that have no matching `.log` file.
+    // RENAME local found sizes_by_segment
     fn load_segments(&mut self, entries: &[Entry], now: Timestamp) -> Vec<(Offset, FileKind)> {
         let mut orphans = Vec::new();
         let mut found: BTreeMap<Offset, FileSizes> = BTreeMap::new();
@@ -244,6 +246,7 @@ impl PartitionLog {
 
     /// Opens a cleanly closed log, which ends at its recovery point. Returns `false` if the last
     /// segment contradicts the checkpoint, as after restoring a backup: the log must be recovered.
+    // RENAME local found actual_end
     fn open_clean(&mut self, recovery_point: Option<Offset>) -> Result<bool, LogError> {
         let Some(base) = self.segments.last().map(|last| last.base) else {
             self.log_end = recovery_point.unwrap_or(Offset::ZERO).max(self.log_start);
@@ -269,10 +272,11 @@ impl PartitionLog {
         Ok(true)
     }
 
-    /// Returns whether the file names alone show that the last segment ends at `end`, so that a
-    /// clean start need not read it. Every clean close leaves a snapshot at the end of the log. A
-    /// restored backup therefore has one at its own end, instead of or in addition to that at
-    /// `end`.
+    /// Returns whether the snapshot file names confirm that the last segment ends at `end`, so that
+    /// a clean start need not read the segment.
+    ///
+    /// Every clean close writes a snapshot at the log end offset. A restored backup would therefore
+    /// have a snapshot at a different offset, so `end` must be the only one in the segment.
     fn snapshots_confirm_end(&self, end: Offset) -> bool {
         let snapshots = self.found_snapshots.iter().flatten();
         self.segments.last().is_some_and(|last| {
@@ -290,8 +294,8 @@ impl PartitionLog {
         self.find_end_before(index, u64::MAX, Offset::MAX)
     }
 
-    /// Reads the end offset of the last batch before position `limit`, which must be at most
-    /// `offset`.
+    /// Returns the end offset of the last batch before byte position `limit`. The caller guarantees
+    /// that the result is at most `offset`, which is used for the index lookup.
     pub(crate) fn find_end_before(
         &mut self,
         index: usize,
@@ -419,6 +423,7 @@ impl PartitionLog {
 
     /// Restarts the log at its log start offset if that is above the log end offset. This happens
     /// when a crash loses the tail of the log after records were deleted.
+    // RENAME ensure_end_reaches_start reset_if_start_exceeds_end
     fn ensure_end_reaches_start(&mut self, now: Now) -> Result<(), LogError> {
         if self.log_start > self.log_end {
             let start = self.log_start;
@@ -426,9 +431,17 @@ impl PartitionLog {
         }
         let is_empty = self.log_start == self.log_end && self.log_end > Offset::ZERO;
         if is_empty && self.segments.is_empty() {
-            // A crash lost the empty segment whose name recorded the offset.
+            // A crash lost the empty segment whose file name preserved the log end offset. Recreate
+            // it.
             self.roll(self.log_end, now)?;
         }
         Ok(())
     }
 }
+// RENAME all damage range
+// RENAME all known checkpointed
+// RENAME all damaged_end corrupt_end
+// RENAME all point checkpointed_end
+// RENAME all bad invalid
+// RENAME all dropped incomplete
+// RENAME all kept complete

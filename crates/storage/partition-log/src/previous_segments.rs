@@ -1,8 +1,9 @@
-//! Keeps the segments of a log that is copied again until the new copy has passed them.
+//! Keeps a replica's old segments ("previous segments") while it copies its log from the leader
+//! again. Each is deleted once the new copy has passed its end.
 //!
-//! The leader may have corruption that it has not found yet. The copy then stops there, and the
-//! leader repairs its log from these segments. They are not part of the log, and are read for no
-//! other purpose. The last one is empty, and marks where the old log ended.
+//! The leader's log may contain undetected corruption. The copy then stops there, and the leader
+//! repairs its log from these segments. They are not part of the log, and are read for no other
+//! purpose. The last one is empty, and marks where the old log ended.
 
 use std::io::ErrorKind;
 use std::ops::Range;
@@ -33,8 +34,9 @@ impl PartitionLog {
         self.previous_segments.sort_unstable();
     }
 
-    /// Returns the offset below which segments are to be kept. If a copy starts over, the segments
-    /// from before it already cover the higher offsets.
+    /// Returns the offset below which current segments must be kept as previous segments. If an
+    /// unfinished copy is restarted, the existing previous segments already cover the higher
+    /// offsets.
     pub(crate) fn begin_keeping_segments(&mut self) -> Result<Offset, LogError> {
         if self.previous_segments.is_empty() && self.size_bytes() > 0 {
             let path = self.files.path(&log_name(self.log_end, PREVIOUS));
@@ -83,6 +85,7 @@ impl PartitionLog {
         Ok(offsets)
     }
 
+    // RENAME release_first_previous rename_first_previous
     fn release_first_previous(&mut self, new_name: &str) -> Result<(), LogError> {
         let base = self.previous_segments.remove(0);
         let from = self.files.path(&log_name(base, PREVIOUS));

@@ -111,7 +111,7 @@ impl PartitionLog {
         Ok(outcome)
     }
 
-    /// Collects whole batches from `located` on, across segments.
+    /// Collects whole batches across segments, starting at `location`.
     fn read_spans(
         &mut self,
         located: &BatchLocation,
@@ -167,8 +167,9 @@ impl PartitionLog {
         })
     }
 
-    /// Fails if a batch begins above `expected` and overlaps what follows it. No checksum covers
-    /// the base offset, and a reader would skip the records in between.
+    /// Fails if a batch starts above `expected` and also overlaps the following batch or segment.
+    /// That indicates a corrupt base offset, which the CRC does not cover; a reader would silently
+    /// skip records.
     fn verify_gap(&self, located: &BatchLocation, expected: Offset) -> Result<(), LogError> {
         let header = self.header_of(located)?;
         let Some(segment) = self.segments.get(located.segment) else {
@@ -247,7 +248,8 @@ impl PartitionLog {
         };
         let (limit, limit_offset) = match end {
             Ok(end) => end,
-            // Corruption hides the end position, so advance batch by batch until it is reached.
+            // The end position is in a corrupt range, so advance batch by batch up to the
+            // corruption.
             Err(LogError::Corrupt { .. }) => {
                 self.advance_by_batches(cursor, (size, up_to), budget, at_least_one)?;
                 return Ok(Span {
@@ -262,7 +264,8 @@ impl PartitionLog {
             .next_corrupt_range(base, start)
             .map(|damage| (damage.bytes.start, damage.offsets.start));
         let (limit, limit_offset) = match damage {
-            // Lost segments take no bytes, so they begin at the end of the file.
+            // The range of a lost segment has no bytes and is at the end of the file, so compare
+            // offsets as well as positions.
             Some(damage) if damage < (limit, limit_offset) => damage,
             _ => (limit, limit_offset),
         };
@@ -554,3 +557,12 @@ impl Span {
         }
     }
 }
+// RENAME all damage corrupt
+// RENAME all is_damaged is_corrupt
+// RENAME all mark cached
+// RENAME all bad invalid
+// RENAME all located location
+// RENAME all nothing empty_outcome
+// RENAME all ends_here reaches_end
+// RENAME all found header_result
+// RENAME all follows is_expected_exact

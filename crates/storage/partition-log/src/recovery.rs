@@ -6,10 +6,11 @@
 //! restart, where only the process died and no write was lost: there, invalid bytes that are
 //! followed by valid batches are corruption too.
 //!
-//! A misdirected write can leave valid batches at the wrong position, and the scan may resume with
-//! them after a corrupt range. If they carry the last flushed offsets, the bytes after them
-//! resemble a torn tail; [`BatchScan::may_be_torn_at`] tells the difference.
-//! [`BatchScan::find_continuation`] finds the later batches that continue the log.
+//! A misdirected disk write can leave *misplaced* batches: valid batches at the wrong file
+//! position. After skipping a corrupt range, the scan may resume at such batches. If they contain
+//! the last flushed offsets, the bytes after them look like a torn tail, and truncating there would
+//! lose records. [`BatchScan::may_be_torn_at`] distinguishes the two cases, and
+//! [`BatchScan::find_continuation`] finds the batches that really continue the log.
 
 mod header_checks;
 mod state;
@@ -31,6 +32,7 @@ use crate::state::{parse_marker, update_epochs, update_producers};
 use state::RecoveryState;
 
 /// Moves the scan to `position`, and returns the base offset and leader epoch of the batch there.
+// RENAME local found next_batch
 fn resume_scan_at(
     scan: &mut BatchScan,
     position: u64,
@@ -60,14 +62,14 @@ enum RecoveryAction {
     SkipTo(u64),
     /// Mark the rest of the segment as corrupt, up to this offset.
     SkipRest(Offset),
-    /// The batches after this earlier corrupt range are misplaced. Extend the range to this
-    /// position, and resume there.
+    /// Extend the given earlier corrupt range to this file position and resume there, because the
+    /// batches in between are misplaced (valid, but written to the wrong position).
     ExtendToPosition(CorruptRange, u64),
-    /// The batches after this earlier corrupt range are misplaced. Extend the range to the end of
-    /// the segment and to this offset.
+    /// Extend the given earlier corrupt range to the end of the segment file and to this offset,
+    /// because the batches after the range are misplaced.
     ExtendToOffset(CorruptRange, Offset),
-    /// Extend this earlier corrupt range over everything scanned so far and the rest of the
-    /// segment.
+    /// Extend the given earlier corrupt range to the end of the segment file and to the current log
+    /// end offset.
     ExtendToSegmentEnd(CorruptRange),
     /// Truncate the log here.
     Truncate,
@@ -114,6 +116,7 @@ impl PartitionLog {
     /// Deriving that state may read batches below the recovery point. If they are corrupt, their
     /// segment is scanned too, because only a scan can delimit the corruption and continue after
     /// it.
+    // RENAME local damaged corrupt_index
     fn begin_scan(&mut self) -> Result<(usize, RecoveryState), LogError> {
         let mut first = self.segment_of(self.recovery_point).unwrap_or(0);
         loop {
@@ -137,6 +140,7 @@ impl PartitionLog {
     }
 
     /// Loads the leader epochs and the producer state as of offset `base`.
+    // RENAME state_below load_state_below
     fn state_below(&mut self, base: Offset) -> Result<RecoveryState, LogError> {
         let written = self.read_epoch_checkpoint()?.unwrap_or_default();
         let epochs = self.read_epochs(base)?;
@@ -154,6 +158,8 @@ impl PartitionLog {
         })
     }
 
+    // RENAME local written result
+    // RENAME snapshot_at_base write_snapshot_at_base
     fn snapshot_at_base(&mut self, index: usize, producers: &Producers) -> Result<(), LogError> {
         let base = self
             .segments
@@ -394,8 +400,9 @@ impl PartitionLog {
         Ok(())
     }
 
-    /// Returns whether a valid batch was truncated earlier and has reappeared after a crash. Its
-    /// leader epoch is then lower than that of the preceding batches.
+    /// Returns whether a valid batch was truncated before a crash and has reappeared because the
+    /// truncation was not flushed. Such a batch has a lower leader epoch than the preceding
+    /// batches.
     fn is_stale_batch(&self, header: &BatchHeader, epochs: &LeaderEpochs) -> bool {
         let latest = epochs
             .latest()
@@ -412,6 +419,7 @@ impl PartitionLog {
     /// Returns whether the segment at `index` starts with a leader epoch above `epoch`. Two
     /// segments overlap if a crash undid part of a truncation, and the higher epoch identifies the
     /// more recent data.
+    // RENAME next_is_newer starts_with_newer_epoch
     fn next_is_newer(&self, index: usize, epoch: LeaderEpoch) -> Result<bool, LogError> {
         let Some(next) = self.segments.get(index) else {
             return Ok(false);
@@ -435,6 +443,9 @@ impl PartitionLog {
     }
 
     /// Chooses the action for the invalid bytes at the scan's position.
+    // RENAME local found next_valid
+    // RENAME local damaged segment_ranges
+    // RENAME local first first_corrupt
     fn choose_action(
         &self,
         index: usize,
@@ -450,7 +461,8 @@ impl PartitionLog {
             true => scan.find_next_valid(base, expected)?,
             false => None,
         };
-        // Batches after a corrupt range may be misplaced even if their offsets are in order.
+        // Batches after a corrupt range may have been written to the wrong position, even if their
+        // offsets are in order.
         let damaged = self.corrupt_ranges.iter();
         let damaged = damaged.filter(|damage| damage.segment == base);
         let first = damaged.chain(gap).min_by_key(|it| it.offsets.start);
@@ -464,9 +476,9 @@ impl PartitionLog {
             Some(next) if warm || next.base <= self.recovery_point => Some(next.base.max(expected)),
             _ => was_flushed.then_some(self.recovery_point),
         };
-        // An offset gap without invalid bytes may mean that misplaced batches overwrote the missing
-        // ones. That is confirmed if the missing offsets appear here, or if bytes remain but no
-        // offsets are left for them.
+        // An earlier offset gap may mean that a misdirected write overwrote the missing batches
+        // with valid ones. Assume so if the offsets scanned since the gap appear again here, or if
+        // the file has more bytes but no more offsets are expected.
         if let (Some(gap), Some(first)) = (gap, first)
             && let Some(end) = end.or(must_be_there.then_some(expected))
             && (found.is_none() && end == expected
@@ -480,8 +492,8 @@ impl PartitionLog {
         Ok(match (found, end, first) {
             (Some(position), ..) => RecoveryAction::SkipTo(position),
             (None, Some(end), _) => RecoveryAction::SkipRest(end),
-            // No flushed offsets are missing, so the log ends here, unless the preceding batches
-            // are misplaced.
+            // No flushed offsets are missing, so this is normally a torn tail. If the bytes cannot
+            // stem from a torn write, the preceding batches are misplaced instead.
             (None, None, Some(first)) if !scan.may_be_torn_at(expected)? => {
                 RecoveryAction::ExtendToSegmentEnd(first.clone())
             }
@@ -490,11 +502,13 @@ impl PartitionLog {
     }
 
     /// Returns a segment's base offset, or the log end offset if `index` is out of range.
+    // RENAME base_of segment_base
     pub(crate) fn base_of(&self, index: usize) -> Offset {
         let segment = self.segments.get(index);
         segment.map_or(self.log_end, |segment| segment.base)
     }
 
+    // RENAME set_size set_segment_size
     fn set_size(&mut self, index: usize, size: u64) {
         if let Some(segment) = self.segments.get_mut(index) {
             segment.size = size;
@@ -537,8 +551,8 @@ impl PartitionLog {
         Ok(())
     }
 
-    /// Flushes the rebuilt transaction indexes. A later flush might skip them, because the recovery
-    /// point may already be at the end of their segment.
+    /// Flushes the rebuilt transaction indexes. A later flush might skip them, because their
+    /// segments may already be entirely below the recovery point.
     fn flush_transaction_indexes(&mut self) -> Result<(), LogError> {
         let mut is_any = false;
         for segment in &mut self.segments {
@@ -555,6 +569,7 @@ impl PartitionLog {
         Ok(())
     }
 
+    // RENAME finish finish_recovery
     fn finish(&mut self, mut rebuilt: RecoveryState) -> Result<Recovery, LogError> {
         self.flush_transaction_indexes()?;
         rebuilt.epochs.truncate_from_start(self.log_start);
@@ -568,3 +583,13 @@ impl PartitionLog {
         Ok(rebuilt.recovery)
     }
 }
+// RENAME all damage range
+// RENAME all bad invalid
+// RENAME all rebuilt state
+// RENAME all placed checked
+// RENAME all is_left_over is_stale
+// RENAME all must_be_there was_written
+// RENAME all is_any has_flushed
+// RENAME all may_have_holes is_compaction_gap
+// RENAME all point recovery_point
+// RENAME all written checkpointed

@@ -1,8 +1,8 @@
 //! Repairs corrupt ranges in place with batches from another replica.
 //!
 //! The replacement must have the same offsets, leader epochs and size, and valid CRCs; otherwise
-//! nothing is written. A size mismatch suggests that neighboring batches are misplaced, so the
-//! corrupt range is widened for the next attempt.
+//! nothing is written. A size mismatch suggests that a misdirected write has also affected the
+//! neighboring batches, so the corrupt range is widened for the next attempt.
 
 mod derived;
 
@@ -115,8 +115,9 @@ impl PartitionLog {
         })
     }
 
-    /// Whether either replica has compacted the range. The replacement could then lack a tombstone
-    /// for a value that this log still has, or bring back a value whose tombstone has expired here.
+    /// Returns whether either replica has compacted the range. The replacement could then lack a
+    /// tombstone for a value that this log still has, or restore a value whose tombstone has
+    /// expired here.
     fn may_be_compacted_differently(&self, range: Range<Offset>, batches: &[&Batch]) -> bool {
         let records = batches.iter().map(|it| i64::from(it.header().record_count));
         let lacks_records = records.sum::<i64>() < range.end - range.start;
@@ -159,11 +160,12 @@ impl PartitionLog {
         Ok(())
     }
 
-    /// Widens a corrupt range, because adjacent batches may be valid but misplaced. Returns whether
-    /// the range grew.
+    /// Widens a corrupt range, because adjacent batches may be valid but at the wrong position.
+    /// Returns whether the range grew.
     ///
     /// The range is extended forward to the next corrupt range or offset gap in the segment. If
     /// there is none, it is extended backward to the previous gap, or by one batch.
+    // RENAME widen widen_corrupt_range
     fn widen(&mut self, damage: &CorruptRange) -> Result<bool, LogError> {
         let Some(mut wider) = self.widen_forward(damage)? else {
             return Ok(false);
@@ -188,6 +190,7 @@ impl PartitionLog {
 
     /// Returns the range extended to the next corrupt range or offset gap. Returns it unchanged if
     /// the rest of the segment is in order, and `None` if unknown corruption prevents a decision.
+    // RENAME local place end_position
     fn widen_forward(&self, damage: &CorruptRange) -> Result<Option<CorruptRange>, LogError> {
         let Some((index, segment)) = self.segment_at(damage.segment) else {
             return Ok(None);
@@ -227,11 +230,11 @@ impl PartitionLog {
     }
 
     /// Returns the position and offset to which a corrupt range can be extended backward: the last
-    /// offset gap since the previous corrupt range, or else the preceding batch.
+    /// offset gap since the previous corrupt range, or else the start of the preceding batch.
     ///
-    /// That batch is suspect because its first bytes, which the CRC does not cover, may be followed
-    /// by the body of another batch. It is not added if the range already starts with a valid
-    /// batch, because that step was taken before.
+    /// The preceding batch may be corrupt despite a valid CRC: the CRC does not cover its first
+    /// bytes, so the rest may belong to another batch. If the range already starts with a valid
+    /// batch, it has been extended this way before and is not extended again.
     fn widen_backward(&self, damage: &CorruptRange) -> Result<Option<(u64, Offset)>, LogError> {
         let base = damage.segment;
         let file = self.files.open(base, FileKind::Log)?;
@@ -280,8 +283,8 @@ impl PartitionLog {
     ) -> Result<Offset, LogError> {
         let compacted = self.may_have_gaps();
         let epochs = self.epochs()?;
-        // If an epoch started within the corrupt range, recovery recorded its start after the
-        // range.
+        // If an epoch started within the corrupt range, recovery could only record that it starts
+        // at the end of the range. Accept that epoch too.
         let following = epochs.epoch_for_offset(range.end);
         let mut expected = range.start;
         for batch in batches {
@@ -322,6 +325,7 @@ impl PartitionLog {
     /// producer state (blocking). Returns `false` if the log was truncated in the meantime.
     ///
     /// If the rebuild fails, the range remains corrupt.
+    // RENAME local place index
     pub fn finish_repair(&mut self, repair: &Repair) -> Result<bool, LogError> {
         let Repair {
             file,
@@ -366,7 +370,8 @@ impl PartitionLog {
             self.corrupt_ranges.insert(place, rest.clone());
         }
         self.invalidate_after_repair(*segment, bytes.end);
-        // Batches without markers can wait for the replay that follows the last part of the range.
+        // If the repaired batches contain no transaction marker, the rebuild can wait until the
+        // whole range is repaired.
         if (is_complete || has_marker)
             && let Err(error) =
                 self.retry_skipping_corruption(|log| log.rebuild_derived_state(offsets))
@@ -404,3 +409,11 @@ impl PartitionLog {
 fn invalid_replacement(reason: String) -> LogError {
     LogError::InvalidBatch(reason)
 }
+// RENAME all damage corrupt
+// RENAME all known existing
+// RENAME all whole in_range
+// RENAME all is_rest is_tail
+// RENAME all is_lost is_missing_tail
+// RENAME all found indexed_segment
+// RENAME all within is_covered
+// RENAME all follows is_in_order

@@ -132,3 +132,5 @@ impl PartitionLog {
         }
     }
 }
+// RENAME all whole reserves_whole_segment
+// RENAME all noted covered_bytes

@@ -11,6 +11,7 @@ use crate::segment::FUTURE_SLACK_MS;
 
 /// Maximum number of segments that one pass deletes by time, which limits the harm of a wrong
 /// clock.
+// RENAME DROPPED_BY_TIME_MAX EXPIRED_SEGMENTS_PER_PASS_MAX
 const DROPPED_BY_TIME_MAX: usize = 256;
 
 impl PartitionLog {
@@ -97,6 +98,7 @@ impl PartitionLog {
 
     /// Returns whether the first segment is entirely below the high watermark, and is not an empty
     /// active segment.
+    // RENAME first_is_committed is_first_segment_committed
     fn first_is_committed(&self, high_watermark: Offset) -> bool {
         let end = self.segment_end(0);
         let has_records =
@@ -121,3 +123,4 @@ impl PartitionLog {
         Ok(bytes)
     }
 }
+// RENAME all retained outcome

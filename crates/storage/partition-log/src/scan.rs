@@ -28,8 +28,8 @@ pub(crate) struct InvalidBytes {
     pub(crate) reason: String,
 }
 
-/// Checks that a batch starts at or above `expected`, has no negative counts, and is within reach
-/// of the segment's base offset.
+/// Checks that a batch starts at or above `expected`, has no negative counts, and ends within
+/// `i32::MAX` offsets of the segment's base offset.
 pub(crate) fn check_order(
     header: &BatchHeader,
     base: Offset,
@@ -62,6 +62,7 @@ fn parse_verified_batch(bytes: &Bytes, base: Offset, expected: Offset) -> Result
 }
 
 /// Returns the size of a batch of any format according to its length field.
+// RENAME stated_size batch_size_from_length_field
 fn stated_size(bytes: &[u8]) -> u64 {
     let length = bytes.get(8..BATCH_PREFIX).and_then(|it| it.first_chunk());
     let length = length.map_or(0, |length| i32::from_be_bytes(*length));
@@ -69,10 +70,13 @@ fn stated_size(bytes: &[u8]) -> u64 {
 }
 
 /// A sequence of adjacent valid batches with increasing offsets.
+// RENAME Run BatchRun
 struct Run {
     bytes: Range<u64>,
     offsets: Range<Offset>,
-    /// Whether the run reaches the end of the scan or is longer than any single write.
+    /// Whether the run reaches the end of the scan or is longer than any single write. Such a run
+    /// is trusted not to stem from a misdirected write.
+    // RENAME is_unbounded is_trusted
     is_unbounded: bool,
 }
 
@@ -156,6 +160,8 @@ impl BatchScan {
     /// Returns whether the invalid bytes at the current position could be a torn append of the
     /// batch at offset `expected`. Each sector then contains either the new bytes, which start with
     /// that offset, or zeros.
+    // RENAME local wanted offset_bytes
+    // RENAME local there sector
     pub(crate) fn may_be_torn_at(&self, expected: Offset) -> Result<bool, LogError> {
         let wanted = expected.0.to_be_bytes();
         let mut position = self.position;
@@ -194,6 +200,8 @@ impl BatchScan {
 
     /// Returns the next batch with its CRC verified, the reason why the next bytes are invalid, or
     /// `None` at the end.
+    // RENAME local there remaining
+    // RENAME local bad invalid
     pub(crate) fn next(
         &mut self,
         base: Offset,
@@ -242,14 +250,15 @@ impl BatchScan {
     ///
     /// A misdirected write may have left valid batches that overlap the offsets of later ones. Of
     /// two conflicting runs, the one that reaches the end wins, or else the longer one.
+    // RENAME local found best
     pub(crate) fn find_next_valid(
         &mut self,
         base: Offset,
         expected: Offset,
     ) -> Result<Option<u64>, LogError> {
         let damaged = self.position;
-        // The corrupt bytes held at least one offset, so a batch that starts at `expected` is
-        // misplaced.
+        // The corrupt bytes held at least one offset, so a batch that starts at `expected` is at
+        // the wrong position.
         let least = expected.next();
         let Some(mut found) = self.next_run(base, least)? else {
             return Ok(None);
@@ -269,12 +278,15 @@ impl BatchScan {
         Ok(Some(found.bytes.start))
     }
 
-    /// Searches after the invalid bytes at the current position for a run that starts exactly at
-    /// `offset`, and returns its position.
+    /// Searches after the invalid bytes at the current position for a run of batches that starts
+    /// exactly at `offset`, and returns its position.
     ///
     /// The invalid bytes held at least one offset, so such a run shows that the earlier batches
-    /// ending at `offset` are misplaced. The run is trusted if it is unbounded, or if `found`, the
-    /// next valid position otherwise, is absent or lies within it.
+    /// ending at `offset` were written to the wrong position. The run is accepted if it is trusted,
+    /// if it contains `next_valid` (where the scan would otherwise resume), or if `next_valid` is
+    /// `None`.
+    // RENAME local found next_valid
+    // RENAME local bad corrupt_position
     pub(crate) fn find_continuation(
         &mut self,
         offset: Offset,
@@ -296,8 +308,9 @@ impl BatchScan {
         Ok(place)
     }
 
-    /// Returns whether a batch with a base offset in `passed` appears at or after the current
-    /// position, and before `end` if given.
+    /// Returns whether a batch whose base offset is in `scanned_offsets` appears at or after the
+    /// current position, and before `end` if given.
+    // RENAME local bad corrupt_position
     pub(crate) fn has_earlier_offsets_ahead(
         &mut self,
         base: Offset,
@@ -315,8 +328,8 @@ impl BatchScan {
         Ok(run.is_some_and(|run| passed.contains(&run.offsets.start) && is_before(&run)))
     }
 
-    /// Returns the next run after the invalid bytes at the current position whose offsets are at
-    /// least `least`.
+    /// Returns the next run of batches after the invalid bytes at the current position, ignoring
+    /// batches below `min_offset`.
     fn next_run(&mut self, base: Offset, least: Offset) -> Result<Option<Run>, LogError> {
         let Some(start) = self.find_next_batch(base, least)? else {
             return Ok(None);
@@ -387,6 +400,7 @@ impl BatchScan {
         }
     }
 
+    // RENAME stated_end batch_end_from_length_field
     fn stated_end(&mut self, base: Offset, expected: Offset) -> Result<Option<u64>, LogError> {
         let damaged = self.position;
         let mut prefix = [0; BATCH_PREFIX];
@@ -408,6 +422,7 @@ impl BatchScan {
         Ok(valid.then_some(next))
     }
 
+    // RENAME local found is_valid
     fn is_valid_at(
         &mut self,
         position: u64,
@@ -441,6 +456,8 @@ impl HeaderScan {
 
     /// Returns the header at `position`, and checks that the batch fits into the file. A legacy
     /// message is read completely.
+    // RENAME local wanted header_len
+    // RENAME local bad invalid
     pub(crate) fn read_at(
         &mut self,
         position: u64,
@@ -486,6 +503,8 @@ impl HeaderScan {
 
     /// Reads the legacy message that starts in the buffered block, and returns an equivalent batch
     /// header.
+    // RENAME local there buffered
+    // RENAME local bad invalid
     fn read_legacy_at(
         &self,
         position: u64,
@@ -516,3 +535,8 @@ impl HeaderScan {
         }
     }
 }
+// RENAME all damaged corrupt_position
+// RENAME all least min_offset
+// RENAME all place continuation
+// RENAME all passed scanned_offsets
+// RENAME all here next_header

@@ -30,7 +30,8 @@ pub struct ScrubPosition {
     expected: Offset,
     /// The recovery point when the pass began. Later records are left for the next pass.
     up_to: Offset,
-    /// The log's replacement counter. If compaction changes it, `position` is invalid.
+    /// The log's count of segment replacements. If compaction has changed the count, `position` is
+    /// invalid.
     replacements: u64,
 }
 
@@ -42,6 +43,7 @@ pub struct ScrubOutcome {
     /// Number of bytes verified.
     pub bytes: u64,
     /// Newly detected corrupt offsets.
+    // RENAME found new_corrupt_offsets
     pub found: Option<Range<Offset>>,
 }
 
@@ -78,6 +80,8 @@ impl Scrub {
         self.markers.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
+    // RENAME local known known_ranges
+    // RENAME local damaged corrupt_bytes
     fn check(&self) -> Result<SliceResult, LogError> {
         // A file that is too short counts as corruption, not as a disk failure.
         let there = self.file.len().context(|| "reading a segment".into())?;
@@ -169,6 +173,9 @@ impl PartitionLog {
     /// Returns a job for the next slice of about `bytes_max` bytes, but at least one batch. It
     /// starts at `from`, or at the start of the log. Returns `None` when the pass is complete.
     /// Unflushed data is skipped, because it may be torn.
+    // RENAME local damaged segment_ranges
+    // RENAME local kept first_live
+    // RENAME local found candidate
     pub fn begin_scrub(
         &mut self,
         from: Option<ScrubPosition>,
@@ -311,6 +318,7 @@ impl PartitionLog {
     /// that the corrupt range is skipped.
     ///
     /// Fails with [`LogError::Corrupt`] if the corruption is above the recovery point.
+    // RENAME local found value
     pub(crate) fn retry_skipping_corruption<T>(
         &mut self,
         mut read: impl FnMut(&mut Self) -> Result<T, LogError>,
@@ -336,6 +344,7 @@ impl PartitionLog {
 
     /// Scrubs the flushed part of a segment (blocking), and returns whether new corruption was
     /// found.
+    // RENAME local found found_corruption
     fn scrub_segment(&mut self, base: Offset) -> Result<bool, LogError> {
         let mut place = ScrubPosition {
             segment: base,
@@ -364,6 +373,7 @@ impl PartitionLog {
     }
 
     /// Determines the extent of the corruption that a scrub job reported, and records it.
+    // RENAME quarantine record_corrupt_range
     fn quarantine(&mut self, at: ScrubPosition) -> Result<Option<Range<Offset>>, LogError> {
         let Some((index, segment)) = self.segment_at(at.segment) else {
             return Ok(None);
@@ -407,11 +417,19 @@ impl PartitionLog {
         // Do not append directly after a corrupt tail.
         self.must_roll |= end == self.log_end;
         match self.save_corrupt_ranges() {
-            // The range is still repaired. If the broker restarts first, a later pass finds it
-            // again.
+            // The range can be repaired even if it is not saved. If the broker restarts first, a
+            // later pass finds it again.
             Err(LogError::DiskFull { .. } | LogError::TooManyOpenFiles { .. }) => {}
             other => other?,
         }
         Ok(Some(offsets))
     }
 }
+// RENAME all damage range
+// RENAME all there file_len
+// RENAME all placed is_valid
+// RENAME all noted cached_epoch
+// RENAME all place cursor
+// RENAME all is_there is_still_valid
+// RENAME all met corrupt_segment
+// RENAME all scrubbed outcome

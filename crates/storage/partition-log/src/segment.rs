@@ -15,10 +15,13 @@ use crate::names::FileKind;
 /// interval.
 const UNSAVED_ENTRIES_MAX: usize = 4096;
 
-/// If a timestamp is further than this ahead of the append time, the append time is used instead.
+/// How far a record timestamp may be ahead of the append time. Beyond that, retention and
+/// compaction use the append time instead.
+// RENAME FUTURE_SLACK_MS FUTURE_TIMESTAMP_TOLERANCE_MS
 pub(crate) const FUTURE_SLACK_MS: i64 = 24 * 3600 * 1000;
 
-/// A largest timestamp, and the last offset of the first batch that has it.
+/// The maximum timestamp in a set of batches, and the last offset of the first batch with that
+/// timestamp.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct MaxTimestamp {
     pub(crate) timestamp: Timestamp,
@@ -34,14 +37,17 @@ pub(crate) struct Segment {
     /// Creation time, or the startup time for a segment that was loaded from disk.
     pub(crate) created: Timestamp,
     /// Time of the last append, or the startup time for a segment that was loaded from disk.
+    // RENAME appended last_append_time
     pub(crate) appended: Timestamp,
     /// Max timestamp of the first batch, from which `segment.ms` counts. `None` until it is read.
     pub(crate) first_timestamp: Option<Timestamp>,
     /// Largest timestamp in the segment. `None` until it is read.
+    // RENAME largest max_timestamp
     pub(crate) largest: Option<MaxTimestamp>,
     pub(crate) offsets: Index<OffsetEntry>,
     pub(crate) times: Index<TimeEntry>,
     /// Whether the indexes are missing or invalid, and must be rebuilt before use.
+    // RENAME index_lost needs_index_rebuild
     pub(crate) index_lost: bool,
     /// Whether the segment has a transaction index.
     pub(crate) has_aborted: bool,
@@ -132,6 +138,7 @@ impl Segment {
     }
 
     /// Adds the largest timestamp to the time index, unless it is already there.
+    // RENAME index_time index_max_timestamp
     pub(crate) fn index_time(&mut self) {
         let Some(largest) = self.largest else { return };
         // If the last entry was never read, nothing has been appended, and the index is up to date.
@@ -206,6 +213,7 @@ impl Segment {
     }
 
     /// Returns the segment's largest timestamp, which is [`Timestamp::NONE`] if no record has one.
+    // RENAME largest load_max_timestamp
     pub(crate) fn largest(&mut self, files: &LogFiles) -> Result<MaxTimestamp, LogError> {
         if let Some(largest) = self.largest {
             return Ok(largest);
@@ -227,6 +235,7 @@ impl Segment {
     }
 
     /// Returns the last index entry whose batch ends at or below `offset`.
+    // RENAME floor floor_entry
     pub(crate) fn floor(
         &self,
         files: &LogFiles,
@@ -333,3 +342,8 @@ impl Segment {
         Duration::from_millis(hash % most)
     }
 }
+// RENAME all whole has_whole_entries
+// RENAME all most jitter_max_ms
+// RENAME all in_reach fits_relative_offset
+// RENAME all so_far previous_max
+// RENAME all waited age_ms

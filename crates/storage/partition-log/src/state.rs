@@ -25,6 +25,7 @@ impl PartitionLog {
 
     /// Returns the end offset of a leader epoch, which readers use to detect divergence. Returns
     /// `None` if the epoch is unknown.
+    // RENAME local found epoch_end
     pub fn end_of_epoch(&mut self, epoch: LeaderEpoch) -> Result<Option<EpochEnd>, LogError> {
         let (start, end) = (self.log_start, self.log_end);
         let epochs = self.epochs()?;
@@ -97,6 +98,7 @@ impl PartitionLog {
     }
 
     /// Derives the leader epochs from the batches below `end`.
+    // RENAME epochs_of_batches read_epochs_from_batches
     fn epochs_of_batches(&mut self, end: Offset) -> Result<LeaderEpochs, LogError> {
         let mut epochs = LeaderEpochs::new();
         self.for_each_header(self.log_start, end, |_, header| {
@@ -108,6 +110,7 @@ impl PartitionLog {
 
     /// Adds the epochs of batches below the first checkpointed epoch. A crash may have restored
     /// deleted records whose epochs were already removed from the checkpoint.
+    // RENAME with_epochs_below prepend_missing_epochs
     fn with_epochs_below(
         &mut self,
         written: &LeaderEpochs,
@@ -184,6 +187,7 @@ impl PartitionLog {
 
     /// Durably clears the leader epoch checkpoint. After a crash, a stale epoch would make the
     /// empty log appear to diverge from the leader's.
+    // RENAME local written result
     pub(crate) fn clear_epoch_checkpoint(&self) -> Result<(), LogError> {
         let path = self.files.path(LEADER_EPOCHS);
         let text = LeaderEpochs::new().encode();
@@ -265,6 +269,7 @@ impl PartitionLog {
 
     /// Returns the offsets of the producer snapshots in ascending order. Some of the files may no
     /// longer exist.
+    // RENAME local found offsets
     pub(crate) fn snapshots(&self) -> Result<Vec<Offset>, LogError> {
         match &self.found_snapshots {
             Some(found) => Ok(found.to_vec()),
@@ -418,6 +423,7 @@ impl PartitionLog {
 }
 
 /// Returns the offsets of the producer snapshots among the given file names.
+// RENAME snapshots_among parse_snapshot_offsets
 pub(crate) fn snapshots_among<'a>(names: impl Iterator<Item = &'a String>) -> Vec<Offset> {
     let files = names.filter_map(|name| parse_file_name(name));
     let snapshots = files.filter(|(_, kind)| *kind == FileKind::Snapshot);
@@ -485,3 +491,8 @@ pub(crate) fn update_producers(
     producers.replay(&append, header.base_offset);
     None
 }
+// RENAME all damage range
+// RENAME all bad invalid
+// RENAME all nothing_more has_no_producers
+// RENAME all whole load_batch
+// RENAME all written checkpointed

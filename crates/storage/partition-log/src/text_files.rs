@@ -63,6 +63,7 @@ pub(crate) fn read_partition_metadata(content: &[u8]) -> Option<TopicId> {
 }
 
 /// Returns the value of `key` in a properties file.
+// RENAME property find_property
 pub(crate) fn property<'a>(content: &'a str, key: &str) -> Option<&'a str> {
     content
         .lines()

@@ -43,6 +43,7 @@ impl PartitionLog {
 
     /// Returns a segment's largest timestamp. Rebuilds the time index if its last entry is wrong,
     /// because a crash may have zeroed or truncated it.
+    // RENAME local is_known is_cached
     pub(crate) fn max_timestamp_in(&mut self, index: usize) -> Result<MaxTimestamp, LogError> {
         for is_retry in [false, true] {
             self.ensure_index(index)?;
@@ -131,6 +132,7 @@ impl PartitionLog {
 
     /// Returns the batch that a time index entry points to, or `None` if it is missing, corrupt or
     /// has another timestamp.
+    // RENAME batch_with_time locate_indexed_batch
     fn batch_with_time(
         &mut self,
         index: usize,
@@ -177,6 +179,7 @@ impl PartitionLog {
 
     /// Returns the first record with the largest timestamp at or above the log start offset, or
     /// `None` if no record has a timestamp.
+    // RENAME local is_known cannot_improve
     pub fn offset_of_max_timestamp(&mut self) -> Result<Option<TimestampAndOffset>, LogError> {
         let mut segments = Vec::new();
         for index in self.segment_of(self.log_start).unwrap_or(0)..self.segments.len() {
@@ -203,8 +206,8 @@ impl PartitionLog {
     }
 
     /// Returns the record with the largest timestamp in a segment. Falls back to reading all
-    /// headers if the indexed record is below the log start offset, or if compaction emptied its
-    /// batch, which keeps its timestamp.
+    /// headers if the indexed record is below the log start offset or was removed by compaction (an
+    /// emptied batch keeps its timestamp).
     fn max_timestamp_record_in(
         &mut self,
         index: usize,
@@ -257,6 +260,7 @@ impl PartitionLog {
         })
     }
 
+    // RENAME batch_of read_batch_at
     fn batch_of(
         &self,
         located: &crate::read::BatchLocation,
@@ -271,7 +275,7 @@ impl PartitionLog {
     }
 }
 
-/// Returns the first record in a batch that satisfies `hit`.
+/// Returns the first record in a batch that satisfies `is_match`.
 fn find_record(
     batch: &Batch,
     header: &BatchHeader,
@@ -320,3 +324,9 @@ fn corrupt_batch_error(header: &BatchHeader, error: &BatchError) -> LogError {
         reason: error.to_string(),
     }
 }
+// RENAME all damage range
+// RENAME all named indexed
+// RENAME all whole load_batch
+// RENAME all hit is_match
+// RENAME all damaged to_log_error
+// RENAME all located location

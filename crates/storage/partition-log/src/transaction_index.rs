@@ -18,7 +18,8 @@ use crate::scan::HeaderScan;
 use crate::segment::Segment;
 use crate::state::{parse_marker, read_batch};
 
-/// The content of an index that awaits its rebuild. It stays malformed when entries are appended.
+/// Deliberately malformed content that marks an index as needing a rebuild. The index stays
+/// malformed when entries are appended.
 const PLACEHOLDER: &[u8] = &[0xff];
 
 impl PartitionLog {
@@ -35,7 +36,8 @@ impl PartitionLog {
         for index in first..self.segments.len() {
             let entries = match self.read_aborted(index)? {
                 Some(entries) => entries,
-                // All of its transactions ended below the log start offset.
+                // The index is not needed: all transactions in this segment ended below the log
+                // start offset.
                 None if index < self.first_live_segment() => continue,
                 None => {
                     self.rebuild_malformed_indexes()?;
@@ -72,6 +74,7 @@ impl PartitionLog {
     }
 
     /// Returns the first offset of the oldest transaction that is open at `offset`.
+    // RENAME first_open_at oldest_open_transaction_at
     fn first_open_at(&mut self, offset: Offset) -> Result<Option<Offset>, LogError> {
         if let Some((_, first)) = self
             .open_transaction_cache
@@ -117,7 +120,7 @@ impl PartitionLog {
             .len()
             .context(|| "reading a transaction index".into())?;
         self.flush.directory_changed |= len == 0;
-        // The new entry must not make an index that lost its earlier entries look complete.
+        // If the index has lost its earlier entries, keep it marked for a rebuild.
         let prefix = match had_entries && len == 0 {
             true => PLACEHOLDER,
             false => &[],
@@ -165,12 +168,12 @@ impl PartitionLog {
         Ok(())
     }
 
-    /// Schedules a rebuild for each of the first `count` segments that has aborts, but neither an
-    /// offset index nor a transaction index. Returns whether there was any.
+    /// Detects lost transaction indexes in the first `count` segments and marks them for a rebuild.
+    /// Returns whether any was marked.
     ///
-    /// A segment without aborted transactions has no transaction index either, so the missing
-    /// offset index is the only sign of the loss. The placeholder preserves that sign if the
-    /// process dies after the offset index was rebuilt.
+    /// A segment without aborted transactions normally has no transaction index, so only segments
+    /// that have also lost their offset index are checked for abort markers. A placeholder file
+    /// keeps the mark if the process dies after the offset index was rebuilt.
     pub(crate) fn mark_lost_indexes(&mut self, count: usize) -> Result<bool, LogError> {
         let mut is_any = false;
         for index in self.first_live_segment()..count {
@@ -187,7 +190,8 @@ impl PartitionLog {
                 .path(&file_name(base, FileKind::TransactionIndex));
             let written = self.files.disk().write_atomically(&path, PLACEHOLDER);
             match written.context(|| format!("writing {}", path.display())) {
-                // A full disk must not prevent the start; `has_aborted` covers this run.
+                // A full disk must not prevent startup. Until the next restart, `has_aborted`
+                // triggers the rebuild.
                 Err(LogError::DiskFull { .. }) => {}
                 other => other?,
             }
@@ -199,7 +203,7 @@ impl PartitionLog {
         Ok(is_any)
     }
 
-    /// Returns whether a segment has an abort marker, or bytes that could hide one.
+    /// Returns whether a segment has an abort marker, or corrupt bytes that could contain one.
     fn may_have_aborts(&self, base: Offset, size: u64) -> Result<bool, LogError> {
         let file = self.files.open(base, FileKind::Log)?;
         self.files.release(base, FileKind::Log);
@@ -249,3 +253,7 @@ impl PartitionLog {
         Ok(())
     }
 }
+// RENAME all damage range
+// RENAME all found aborted
+// RENAME all is_any has_marked
+// RENAME all is_suspect may_have_lost_index

@@ -48,8 +48,8 @@ impl PartitionLog {
             return self.truncate_fully_and_start_at(offset, now);
         }
         if offset < self.cleaned_end() {
-            // Compaction removed earlier records in favor of ones that would now be truncated, so
-            // the whole log must be fetched again.
+            // Compaction removed records that were superseded by those now being truncated, so the
+            // whole log must be fetched again.
             return self.truncate_fully_and_start_at(self.log_start, now);
         }
         self.ensure_writer()?;
@@ -222,6 +222,7 @@ impl PartitionLog {
 
     /// As [`PartitionLog::truncate_fully_and_start_at`], but segments that begin below `keep_below`
     /// are kept as previous segments.
+    // RENAME start_over reset_log
     pub(crate) fn start_over(
         &mut self,
         offset: Offset,
@@ -301,6 +302,7 @@ impl PartitionLog {
     }
 
     /// Deletes the first segment, which must not be the active one, and returns its size.
+    // RENAME drop_first delete_first_segment
     pub(crate) fn drop_first(&mut self, cause: DeletionCause, now: Now) -> Result<u64, LogError> {
         assert!(self.segments.len() > 1, "cannot delete the active segment");
         let segment = self.segments.remove(0);
@@ -327,6 +329,7 @@ impl PartitionLog {
         Ok(())
     }
 
+    // RENAME after_start_moved on_log_start_advanced
     pub(crate) fn after_start_moved(&mut self) -> Result<(), LogError> {
         self.assert_invariants();
         let start = self.log_start;
@@ -344,6 +347,7 @@ impl PartitionLog {
     /// Returns the timestamp that retention uses for a segment: its largest timestamp, as in Kafka.
     /// Uses the last append time instead if the timestamp is missing or more than `slack_ms` ahead
     /// of it.
+    // RENAME segment_time retention_timestamp
     pub(crate) fn segment_time(
         &mut self,
         index: usize,
@@ -363,3 +367,8 @@ impl PartitionLog {
         )
     }
 }
+// RENAME all cut plan
+// RENAME all is_cut is_truncated
+// RENAME all own containing_index
+// RENAME all damage range
+// RENAME all located location

@@ -8,10 +8,11 @@ use crate::environment::DirectoryState;
 use crate::error::LogError;
 
 impl DirectoryState {
-    /// Durably records the offset below which a log is clean, unless the claim was revoked.
+    /// Durably records the offset below which a log is clean, unless the cleaner's claim on the log
+    /// was revoked.
     ///
-    /// A log revokes the claim before it resets its entry. The reset either sees this write in
-    /// flight and follows it, or this write sees the revocation.
+    /// A log revokes the claim before it resets its checkpoint entry. So either the reset is
+    /// applied after this write, or this write sees the revocation and is skipped.
     pub(super) fn set_cleaned(
         &self,
         partition: &TopicPartition,

@@ -1,23 +1,23 @@
-//! The exclusive right of one cleaning to change a log.
+//! Ensures that only one cleaner pass at a time can modify a log.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Weak};
 
-/// Held by a cleaning. Dropping it allows the next cleaning to begin.
+/// The exclusive right to compact a log. Dropping it allows the next cleaning to begin.
 #[derive(Debug, Default)]
 pub(crate) struct Claim {
     is_revoked: AtomicBool,
 }
 
 impl Claim {
-    /// Whether the log was emptied, deleted or closed after the cleaning began. Its name may
-    /// belong to another log by now.
+    /// Returns whether the log was emptied, deleted or closed after the cleaning began. If so, its
+    /// directory may belong to another log by now.
     pub(super) fn is_revoked(&self) -> bool {
         self.is_revoked.load(Ordering::SeqCst)
     }
 }
 
-/// Held by the log. Dropping it revokes the claim.
+/// The log's reference to the current [`Claim`]. Dropping it revokes the claim.
 #[derive(Debug, Default)]
 pub(crate) struct ClaimSlot(Weak<Claim>);
 

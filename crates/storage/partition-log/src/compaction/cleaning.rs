@@ -30,12 +30,14 @@ pub struct CleaningStats {
     /// The first dirty offset before the cleaning.
     pub from: Offset,
     /// The first dirty offset after the cleaning.
+    // RENAME below cleaned_end
     pub below: Offset,
     /// Total size of the replaced segments.
     pub bytes_before: u64,
     /// Total size of the new segments.
     pub bytes_after: u64,
     /// Number of records that were removed because they have no key.
+    // RENAME without_key keyless_records
     pub without_key: u64,
     /// When the first of the remaining tombstones and markers expires.
     pub next_delete_horizon: Option<Timestamp>,
@@ -61,6 +63,7 @@ pub struct Cleaning {
     pub(super) sources: Vec<SourceSegment>,
     /// The dirty offset range.
     pub(super) range: Range<Offset>,
+    // RENAME rules filter
     pub(super) rules: BatchFilter,
     /// Legacy tombstones are retained in segments that were appended to after this time.
     pub(super) old_tombstones_since: Timestamp,
@@ -68,6 +71,7 @@ pub struct Cleaning {
     pub(super) truncations: u64,
     pub(super) file: Arc<dyn File>,
     step_bytes: AtomicU64,
+    // RENAME work state
     work: Mutex<CleaningState>,
 }
 
@@ -82,7 +86,9 @@ impl std::fmt::Debug for Cleaning {
 
 /// The mutable state of a cleaning.
 pub(super) struct CleaningState {
+    // RENAME map offset_map
     pub(super) map: OffsetMap,
+    // RENAME stage phase
     pub(super) stage: Phase,
     /// Aborted transactions for the second pass.
     pub(super) aborted: Vec<AbortedTransaction>,
@@ -115,6 +121,7 @@ pub(super) enum Phase {
 pub(super) struct GroupCopy {
     /// Index into the cleaning's `groups`.
     pub(super) group_index: usize,
+    // RENAME walk reader
     pub(super) walk: SegmentReader,
     pub(super) transactions: TransactionTracker,
     pub(super) group: GroupContext,
@@ -137,6 +144,7 @@ pub(super) struct CleaningInputs {
 }
 
 impl Cleaning {
+    // RENAME local places source_count
     pub(super) fn new(begun: CleaningInputs) -> Self {
         let Range { start, end } = begun.range;
         let places = begun.sources.len();
@@ -181,13 +189,15 @@ impl Cleaning {
         self.step_bytes.store(bytes.max(1), Ordering::Relaxed);
     }
 
+    // RENAME work lock_state
     pub(super) fn work(&self) -> MutexGuard<'_, CleaningState> {
         self.work.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn step(&self, work: &mut CleaningState) -> Result<(), LogError> {
-        // Readers already hold these files open. Waiting for `file.delete.delay.ms` would keep the
-        // whole old log on disk next to its copy.
+        // Remove the replaced segments immediately; readers keep their open file handles. Waiting
+        // for `file.delete.delay.ms` would keep the whole old log on disk next to its compacted
+        // copy.
         for base in std::mem::take(&mut work.replaced) {
             self.files.remove_deleted(base)?;
         }
@@ -329,6 +339,8 @@ impl Cleaning {
     }
 
     /// Returns the filter context for the given range of source segments.
+    // RENAME local places indexes
+    // RENAME group group_context
     pub(super) fn group(
         &self,
         places: &Range<usize>,
@@ -351,6 +363,7 @@ impl Cleaning {
     }
 }
 
+// RENAME malformed malformed_batch_error
 fn malformed(batch: &Batch, error: &BatchError) -> LogError {
     let header = batch.header();
     corruption_error(header.base_offset..header.next_offset(), error.to_string())
@@ -390,3 +403,12 @@ impl Job for Cleaning {
         }
     }
 }
+// RENAME all begun inputs
+// RENAME all ahead dirty_aborted
+// RENAME all goes_on has_more
+// RENAME all walk reader
+// RENAME all place index
+// RENAME all noted result
+// RENAME all judged filtered
+// RENAME all left retained
+// RENAME all work state

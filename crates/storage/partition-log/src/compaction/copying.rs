@@ -93,8 +93,9 @@ pub(super) fn corruption_error(offsets: std::ops::Range<Offset>, reason: String)
     }
 }
 
-/// Opens a segment without the file cache, where it could displace its replacement, which has the
-/// same key.
+/// Opens a source segment, bypassing the file cache. The compacted replacement has the same cache
+/// key, so a cached handle could refer to the wrong file.
+// RENAME open open_source_segment
 fn open(files: &LogFiles, source: &SourceSegment) -> Result<BatchScan, LogError> {
     let path = files.path(&file_name(source.base, FileKind::Log));
     let file = files.disk().open(&path, OpenMode::Read);
@@ -277,3 +278,7 @@ pub(super) fn is_caused_by_log_change(error: &LogError) -> bool {
     };
     matches!(kind, ErrorKind::NotFound | ErrorKind::UnexpectedEof)
 }
+// RENAME all places indexes
+// RENAME all there file_len
+// RENAME all doing operation
+// RENAME all bad invalid

@@ -37,8 +37,9 @@ pub(super) struct BatchFilter {
     pub(super) keeps_tombstones: bool,
     pub(super) inflated_bytes_max: u64,
     /// End offset of the cleaned range.
+    // RENAME below cleaned_end
     pub(super) below: Offset,
-    /// Where one leader epoch ends and the next begins, in ascending order.
+    /// The offsets at which a new leader epoch starts, in ascending order.
     pub(super) epoch_boundaries: Vec<Offset>,
 }
 
@@ -58,6 +59,7 @@ pub(super) struct FilterResult {
     /// The batch to write, or `None` if it is removed entirely.
     pub(super) batch: Option<Batch>,
     /// Number of records that were removed because they have no key.
+    // RENAME without_key keyless_records
     pub(super) without_key: u64,
     /// When the retained tombstones or marker expire.
     pub(super) delete_horizon: Option<Timestamp>,
@@ -124,14 +126,17 @@ impl BatchFilter {
         is_last || end == self.below || end == group.end || self.borders_an_epoch(header)
     }
 
-    /// A new replica learns the leader epochs from the batches. If it learned a later start, then
-    /// as a leader it would let followers keep records that were never committed.
+    /// Returns whether a batch is the first or last of its leader epoch. Such batches are retained
+    /// because a new replica derives epoch start offsets from them. With a start offset that is too
+    /// high, that replica, as leader, would let followers keep uncommitted records.
+    // RENAME borders_an_epoch is_at_epoch_boundary
     fn borders_an_epoch(&self, header: &BatchHeader) -> bool {
         let is_boundary = |offset| self.epoch_boundaries.binary_search(&offset).is_ok();
         is_boundary(header.base_offset) || is_boundary(header.next_offset())
     }
 }
 
+// RENAME is_kept should_retain_record
 fn is_kept(
     map: &OffsetMap,
     record: RecordKey<'_>,
@@ -148,3 +153,7 @@ fn is_kept(
     let is_newest = map.get(key).is_none_or(|newest| record.offset >= newest);
     is_newest && (record.has_value || keeps_tombstones)
 }
+// RENAME all terms options
+// RENAME all left retained
+// RENAME all is_over is_discardable
+// RENAME all without_key keyless_records

@@ -35,6 +35,7 @@ impl PartitionLog {
 
     /// Returns the base offset of the first of these segments that `min.compaction.lag.ms`
     /// protects.
+    // RENAME first_too_young first_segment_within_min_lag
     pub(super) fn first_too_young(
         &mut self,
         segments: Range<usize>,
@@ -73,6 +74,7 @@ impl PartitionLog {
 
     /// Returns the timestamp of a segment's first batch, or its creation time if that timestamp is
     /// missing or far in the future. Returns `None` for an empty segment.
+    // RENAME first_time first_batch_time
     fn first_time(&mut self, index: usize) -> Result<Option<Timestamp>, LogError> {
         let Some(segment) = self.segments.get_mut(index).filter(|it| it.size > 0) else {
             return Ok(None);

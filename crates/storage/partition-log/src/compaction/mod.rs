@@ -39,8 +39,8 @@ pub struct CleaningOptions {
     pub load_factor: f64,
     /// Secret hash key, which prevents clients from crafting colliding record keys.
     pub hash_key: [u8; 16],
-    /// Whether tombstones and transaction markers stay beyond `delete.retention.ms`, because a
-    /// replica may not have them yet.
+    /// Whether to retain tombstones and transaction markers beyond `delete.retention.ms`, because a
+    /// replica may not have fetched them yet.
     pub keeps_tombstones: bool,
 }
 
@@ -86,13 +86,14 @@ impl PartitionLog {
         }))
     }
 
-    /// Whether a cleaning is reading the segments, so that none may be dropped.
+    /// Returns whether the cleaner is reading the segments. If so, no segment may be deleted.
     pub(crate) fn is_being_cleaned(&self) -> bool {
         self.config.compacted && self.cleaning.is_active()
     }
 
-    /// Durably records that the log has gaps from compaction, before a follower appends after one.
-    /// Recovery and repair accept them from then on, whatever `cleanup.policy` is.
+    /// Durably records that the log has offset gaps from compaction. A follower calls this before
+    /// it appends a batch that leaves a gap. Recovery and repair then accept gaps regardless of
+    /// `cleanup.policy`.
     pub(crate) fn mark_compacted(&mut self) -> Result<(), LogError> {
         self.ensure_directory()?;
         self.files
@@ -101,6 +102,7 @@ impl PartitionLog {
     }
 
     /// Returns the first dirty offset. A checkpoint outside the log is ignored.
+    // RENAME first_dirty first_dirty_offset
     fn first_dirty(&self) -> Offset {
         let environment = &self.files.environment;
         let cleaned = environment.cleaner_offsets.get(&self.files.partition);
@@ -133,8 +135,8 @@ impl PartitionLog {
             .is_some()
     }
 
-    /// Returns whether compaction may have left offset gaps: `cleanup.policy` includes `compact`,
-    /// or did when this log or the replica it was copied from was cleaned.
+    /// Returns whether compaction may have left offset gaps. That is the case if `cleanup.policy`
+    /// includes `compact`, or if this log or the replica it was copied from has ever been cleaned.
     #[must_use]
     pub fn may_have_gaps(&self) -> bool {
         self.config.compacted || self.was_cleaned()
@@ -148,6 +150,11 @@ impl PartitionLog {
     }
 }
 
+// RENAME milliseconds to_millis
 fn milliseconds(duration: Duration) -> i64 {
     i64::try_from(duration.as_millis()).unwrap_or(i64::MAX)
 }
+// RENAME all found candidate
+// RENAME all young protected_from
+// RENAME all again last_clean_base
+// RENAME all written checkpointed

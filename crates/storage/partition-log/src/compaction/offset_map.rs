@@ -42,8 +42,8 @@ impl std::fmt::Debug for OffsetMap {
 }
 
 impl OffsetMap {
-    /// Creates a map of at most `bytes_max` bytes that fills up to `load_factor`. It allocates no
-    /// more than a range of `offsets` records can need.
+    /// Creates a map of at most `bytes_max` bytes that fills up to `load_factor`. `offsets` is the
+    /// number of offsets to clean; a short range allocates fewer slots.
     pub(super) fn new(bytes_max: u64, load_factor: f64, offsets: u64, hash_key: [u8; 16]) -> Self {
         let slots = bytes_max.min(BYTES_MAX) / SLOT_BYTES;
         let len_max = (slots as f64 * load_factor) as u64;
@@ -72,9 +72,9 @@ impl OffsetMap {
         (usize::try_from(place).unwrap_or(0), hash)
     }
 
-    /// Loads the slots for a batch's keys into the CPU cache. In a tight loop the cache misses
-    /// overlap, whereas each lookup would wait for its own. Compressed batches are skipped to avoid
-    /// decompressing them twice.
+    /// Loads the slots for a batch's keys into the CPU cache. Doing this in a tight loop lets the
+    /// CPU overlap the cache misses, which individual lookups would incur one at a time. Compressed
+    /// batches are skipped to avoid decompressing them twice.
     pub(super) fn prefetch(&self, batch: &Batch) {
         if self.slots.len() < PREFETCH_SLOTS_MIN || batch.header().is_compressed() {
             return;
@@ -187,3 +187,7 @@ mod tests {
         assert_eq!(map.len_max, 5_033_164);
     }
 }
+// RENAME all place index
+// RENAME all places indexes
+// RENAME all at slot_index
+// RENAME all taken accepted

@@ -69,6 +69,7 @@ pub(super) fn cleanable(
 
 /// The sizes and offsets that limit how segments can be merged.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+// RENAME Footprint SegmentSizes
 pub(super) struct Footprint {
     pub(super) base: Offset,
     /// Base offset of the next segment.
@@ -80,6 +81,7 @@ pub(super) struct Footprint {
 
 /// Groups adjacent segments while their total fits into one segment. Returns index ranges into
 /// `segments`.
+// RENAME group group_segments
 pub(super) fn group(
     segments: &[Footprint],
     segment_bytes: u64,
@@ -126,13 +128,14 @@ mod tests {
         (Offset(30), 50),
     ];
 
+    // RENAME found cleanable_range
     fn found(from: i64, end: i64) -> Option<(i64, u64, u64)> {
         let found = cleanable(Offset(from), Offset(end), Offset(30), SEGMENTS.into_iter());
         found.map(|it| (it.below.0, it.clean_bytes, it.dirty_bytes))
     }
 
     #[test]
-    fn cleanable_range_excludes_active_segment_and_segment_at_end() {
+    fn cleanable_range_ends_at_last_complete_inactive_segment() {
         assert_eq!(found(0, 30), Some((30, 0, 700)));
         assert_eq!(found(0, 99), Some((30, 0, 700)));
         assert_eq!(found(0, 29), Some((20, 0, 300)));
@@ -155,6 +158,7 @@ mod tests {
         assert!(overdue.is_due(1.0));
     }
 
+    // RENAME footprint segment_sizes
     fn footprint(base: i64, end: i64, bytes: u64) -> Footprint {
         Footprint {
             base: Offset(base),
@@ -185,3 +189,6 @@ mod tests {
         assert_eq!(group(&[], 1000, 1000), []);
     }
 }
+// RENAME all place index
+// RENAME all holder end_segment
+// RENAME all so_far current_group

@@ -95,6 +95,7 @@ impl PartitionLog {
         Ok(starts.filter(|start| *start > Offset::ZERO).collect())
     }
 
+    // RENAME source source_segment
     fn source(&self, place: usize) -> Option<SourceSegment> {
         let segment = self.segments.get(place)?;
         Some(SourceSegment {
@@ -109,8 +110,8 @@ impl PartitionLog {
         })
     }
 
-    /// Removes files left by an earlier cleaning. After a crash they would make complete `.swap`
-    /// files look unfinished.
+    /// Removes files left by an earlier cleaning. After a crash, a stale `.cleaned` file would make
+    /// complete `.swap` files look unfinished.
     fn remove_unfinished(&self) -> Result<(), LogError> {
         for name in self.files.names()? {
             if name.ends_with(CLEANED) || name.ends_with(SWAP) {
@@ -194,6 +195,7 @@ impl PartitionLog {
         Ok(CleaningProgress::Continue(std::mem::take(&mut work.bytes)))
     }
 
+    // RENAME changed_since abort_reason
     fn changed_since(&self, cleaning: &Cleaning) -> Option<&'static str> {
         if self.files.is_closed() {
             Some(STOPPING)
@@ -239,6 +241,7 @@ impl PartitionLog {
 
     /// Replaces the source segments with the new one. Returns `None` and changes nothing if one of
     /// them has changed or was deleted.
+    // RENAME replace replace_segments
     fn replace(
         &mut self,
         cleaning: &Cleaning,
@@ -333,3 +336,12 @@ impl PartitionLog {
         Ok(())
     }
 }
+// RENAME all terms options
+// RENAME all damage corrupt
+// RENAME all place index
+// RENAME all places indexes
+// RENAME all begun inputs
+// RENAME all there current
+// RENAME all under_way in_progress
+// RENAME all work state
+// RENAME all stage phase

@@ -20,6 +20,7 @@ struct OpenAbortedTransaction {
 #[derive(Debug, Default)]
 pub(super) struct TransactionTracker {
     /// Aborted transactions that have not started yet, in descending order of first offset.
+    // RENAME ahead upcoming_aborted
     ahead: Vec<AbortedTransaction>,
     aborted: BTreeMap<ProducerId, OpenAbortedTransaction>,
     committed: BTreeSet<ProducerId>,
@@ -37,6 +38,7 @@ impl TransactionTracker {
         }
     }
 
+    // RENAME begin_up_to open_aborted_up_to
     fn begin_up_to(&mut self, header: &BatchHeader) {
         let begins = |next: &AbortedTransaction| next.first_offset <= header.last_offset();
         while let Some(transaction) = self.ahead.pop_if(|next| begins(next)) {
@@ -92,3 +94,5 @@ impl TransactionTracker {
         std::mem::take(&mut self.kept)
     }
 }
+// RENAME all begun opened
+// RENAME all begins has_started

@@ -12,8 +12,8 @@ use crate::environment::DirectoryState;
 use crate::error::{IoContext, LogError};
 use crate::log::PartitionLog;
 
-/// A disk job that writes high watermarks, recovery points and log start offsets as they are when
-/// it runs. It does nothing after its directory has been closed or dropped.
+/// A disk job that checkpoints the current high watermarks, recovery points and log start offsets.
+/// It does nothing after its directory has been closed or dropped.
 pub struct Checkpoint {
     environment: Arc<DirectoryState>,
     file: Arc<dyn File>,
@@ -77,7 +77,7 @@ impl LogDirectory {
 }
 
 impl Drop for LogDirectory {
-    /// Another process may own the directory from now on.
+    /// Cancels pending checkpoint jobs, because another process may lock the directory from now on.
     fn drop(&mut self) {
         self.environment.checkpoints.cancel_periodic_writes();
     }

@@ -9,13 +9,15 @@ use super::{ListedDirectory, Restart};
 use crate::environment::DirectoryState;
 use crate::names::DirectoryKind;
 
-/// The offsets that logs must reach when they are first opened. Its lock is a leaf.
+/// The minimum end offset of each log when it is first opened. No other lock is taken while this
+/// one is held.
 #[derive(Debug)]
 pub(super) struct ExpectedEnds(Mutex<BTreeMap<TopicPartition, Offset>>);
 
 impl ExpectedEnds {
-    /// After a machine crash, records below the high watermark may never have been flushed. The
-    /// controller knows that from the broker's registration, so nothing is expected.
+    /// Derives the expected offsets from the checkpoints. After a machine crash nothing is
+    /// expected, because records below the high watermark may never have been flushed; the broker's
+    /// registration tells the controller about that.
     pub(super) fn new(restart: Restart, checkpoints: [&[(TopicPartition, Offset)]; 2]) -> Self {
         let mut ends = BTreeMap::new();
         if restart != Restart::Unclean {
@@ -29,7 +31,8 @@ impl ExpectedEnds {
         Self(Mutex::new(ends))
     }
 
-    /// Returns the expected end once: a later log of the same name belongs to another topic.
+    /// Removes and returns a log's expected end offset. It applies only once, because a later log
+    /// of the same name belongs to another topic.
     pub(super) fn take(&self, partition: &TopicPartition) -> Offset {
         self.lock().remove(partition).unwrap_or(Offset::ZERO)
     }
@@ -55,3 +58,4 @@ impl ExpectedEnds {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
+// RENAME all named partitions_of_kind

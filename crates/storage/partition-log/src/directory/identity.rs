@@ -156,6 +156,7 @@ enum Key {
     ClusterId,
 }
 
+// RENAME check check_property
 fn check(key: Key, path: &Path, stored: Option<&str>, wanted: &str) -> Result<(), LogError> {
     let Some(stored) = stored.filter(|stored| *stored != wanted) else {
         return Ok(());
@@ -182,3 +183,4 @@ fn new_directory_id(entropy: &dyn Entropy) -> DirectoryId {
         id[8] = id[8] & 0x3f | 0x80;
     })
 }
+// RENAME all wanted expected

@@ -19,6 +19,7 @@ impl DirectoryHandle {
     }
 
     /// Returns the recorded losses, oldest first.
+    // RENAME losses read_loss_reports
     pub fn losses(&self) -> Result<Vec<String>, LogError> {
         let content = read_if_present(self.disk(), &self.losses_path())?;
         let text = String::from_utf8_lossy(content.as_deref().unwrap_or_default()).into_owned();
@@ -26,6 +27,7 @@ impl DirectoryHandle {
     }
 
     /// Appends a line and flushes the file (blocking).
+    // RENAME add_loss append_loss_report
     pub fn add_loss(&self, line: &str) -> Result<(), LogError> {
         debug_assert!(!line.contains('\n'), "a loss must fit on one line");
         let writer = &self.environment.loss_writer;

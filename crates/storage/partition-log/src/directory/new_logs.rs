@@ -23,7 +23,8 @@ use crate::text_files;
 
 const FILE: &str = ".highwater-new-logs";
 
-/// The logs listed in the file. The lock is a leaf lock, and is held while the file is written.
+/// The logs listed in the file. The lock is held while the file is written, and no other lock is
+/// taken meanwhile.
 #[derive(Debug, Default)]
 pub(crate) struct NewLogs {
     state: Mutex<State>,
@@ -138,6 +139,7 @@ fn read(content: &[u8]) -> BTreeMap<TopicPartition, TopicId> {
 }
 
 /// Restores a log's `partition.metadata` if it is missing or corrupt.
+// RENAME write_if_lost restore_partition_metadata
 fn write_if_lost(disk: &dyn Disk, directory: &Path, id: TopicId) -> Result<(), LogError> {
     let path = directory.join(PARTITION_METADATA);
     let there = read_if_present(disk, &path)?;
@@ -169,3 +171,8 @@ mod tests {
         assert_eq!(read(b"t x y\n\n\xff 0 1\n"), BTreeMap::new());
     }
 }
+// RENAME all named listed_logs
+// RENAME all known listed_id
+// RENAME all is_other has_different_id
+// RENAME all whole complete_lines
+// RENAME all there content

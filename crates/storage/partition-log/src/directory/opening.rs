@@ -124,3 +124,4 @@ fn remedy(error: &LogError) -> Option<&'static str> {
     };
     Some(remedy)
 }
+// RENAME all why reason

@@ -57,3 +57,5 @@ pub(super) fn remove(disk: &dyn Disk, path: &Path) {
         let _ = disk.remove_file(&path);
     }
 }
+// RENAME all asked registration
+// RENAME all before previous_epoch

@@ -11,7 +11,9 @@ use crate::error::{IoContext, LogError};
 use crate::files::allow_missing;
 use crate::text_files::{property, write_properties};
 
+// RENAME CLEAN CLEAN_SHUTDOWN_MARKER
 const CLEAN: &str = ".kafka_cleanshutdown";
+// RENAME RUNNING RUNNING_MARKER
 const RUNNING: &str = ".highwater-running";
 
 /// The kind of restart, which determines how much recovery the logs need.
@@ -98,6 +100,7 @@ fn parse_running_marker(marker: &str, boot: Option<&str>) -> Restart {
 /// Parses the broker epoch from Kafka's clean shutdown marker, a small JSON object. Kafka writes -1
 /// in ZooKeeper mode, and an empty file before version 3.7. Highwater omits the epoch if it has
 /// none, in which case earlier data loss cannot be ruled out.
+// RENAME clean_epoch parse_clean_shutdown_marker
 fn clean_epoch(marker: &[u8]) -> BrokerEpoch {
     let text = String::from_utf8_lossy(marker);
     if text.trim().is_empty() {

@@ -15,12 +15,12 @@ use crate::error::{IoContext, LogError};
 use crate::names::{DirectoryKind, PARTITION_METADATA};
 use crate::text_files::{self, property, write_properties};
 
-/// File in a stray directory that stores when it became stray and whether a metadata record has
-/// removed it.
+/// Name of the file in a stray directory that stores when the directory became stray, and whether a
+/// metadata record has deleted its topic or replica.
 const STATE_FILE: &str = ".highwater-stray";
 
-/// The strays of one log directory. The lock is a leaf lock, and is held while state files are
-/// written.
+/// The stray directories of one log directory. The lock is held while state files are written, and
+/// no other lock is taken meanwhile.
 #[derive(Debug, Default)]
 pub(crate) struct Strays(Mutex<Vec<Stray>>);
 
@@ -148,3 +148,5 @@ fn read(disk: &dyn Disk, path: PathBuf, partition: &TopicPartition) -> Result<St
         path,
     })
 }
+// RENAME all is_named is_match
+// RENAME all note state_file

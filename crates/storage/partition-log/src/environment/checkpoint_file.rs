@@ -18,14 +18,15 @@ pub(crate) struct CheckpointFile {
     name: &'static str,
     /// Held from choosing the new content until it is durable.
     writer: Mutex<()>,
-    /// Never held during I/O.
+    /// This lock is never held during I/O.
     versions: Mutex<Versions>,
 }
 
 #[derive(Debug)]
 struct Versions {
     durable: Arc<Offsets>,
-    /// The content that is being written. A crash leaves either version.
+    /// The content that is being written. After a crash, the file has either this or the durable
+    /// content.
     in_flight: Option<Arc<Offsets>>,
 }
 
@@ -47,8 +48,8 @@ impl CheckpointFile {
         lock(&self.versions).durable.get(partition).copied()
     }
 
-    /// Returns whether the entry of a partition satisfies `condition` both now and after the write
-    /// in flight. Never waits for that write.
+    /// Returns whether a partition's entry satisfies `condition` both in the durable file and in
+    /// any write in flight. Never waits for that write.
     pub(super) fn guarantees(
         &self,
         partition: &TopicPartition,
@@ -59,11 +60,13 @@ impl CheckpointFile {
         possible.all(|offsets| condition(offsets.get(partition).copied()))
     }
 
-    /// Durably replaces the file with what `choose` returns for its current content, if anything.
-    /// After an error the old content still counts, so that the next attempt writes again.
+    /// Durably replaces the file. `choose` receives the current content and returns the new
+    /// content, or `None` to skip the write. After an error the old content remains current, so
+    /// that the next attempt writes again.
     ///
-    /// `choose` runs atomically with [`Self::guarantees`]. A thread that changes an input of
-    /// `choose` and then calls `guarantees` either sees the new content or has influenced it.
+    /// `choose` runs under the same lock as [`Self::guarantees`]. If a thread changes an input of
+    /// `choose` and then calls `guarantees`, either `choose` sees the change or `guarantees` sees
+    /// the chosen content.
     pub(super) fn replace(
         &self,
         environment: &DirectoryState,
@@ -88,8 +91,8 @@ impl CheckpointFile {
         written.context(|| format!("writing {}", path.display()))
     }
 
-    /// Durably applies `change` to the entry of a partition. Waits for the disk only if that
-    /// changes the entry, now or after the write in flight.
+    /// Durably applies `change` to a partition's entry. Returns without I/O if `change` affects
+    /// neither the durable entry nor the one being written.
     pub(crate) fn update(
         &self,
         environment: &DirectoryState,

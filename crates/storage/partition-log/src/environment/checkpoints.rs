@@ -23,12 +23,13 @@ pub(crate) const CLEANER_OFFSETS: &str = "cleaner-offset-checkpoint";
 /// The current offsets of all logs in a directory, and their checkpoint files.
 #[derive(Debug)]
 pub(crate) struct Checkpoints {
-    /// A leaf lock, never held during I/O.
+    /// This lock is never held during I/O or while taking another lock.
     logs: Mutex<BTreeMap<TopicPartition, LogOffsets>>,
     recovery_points: CheckpointFile,
     log_starts: CheckpointFile,
     high_watermarks: CheckpointFile,
-    /// Partition directories to flush before log start offsets are written. A leaf lock.
+    /// Partition directories to flush before log start offsets are written. No other lock is taken
+    /// while this one is held.
     unflushed: Mutex<BTreeSet<PathBuf>>,
     /// Set when the directory is released, which cancels periodic writes.
     is_cancelled: AtomicBool,
@@ -69,6 +70,7 @@ enum Kind {
 impl Kind {
     const ALL: [Self; 3] = [Self::HighWatermarks, Self::RecoveryPoints, Self::LogStarts];
 
+    // RENAME local known offsets
     fn offset(self, known: &LogOffsets) -> Option<Offset> {
         match self {
             Self::HighWatermarks => known.high_watermark,
@@ -80,6 +82,7 @@ impl Kind {
 
 impl Checkpoints {
     /// Starts from the content of the three files.
+    // RENAME local known logs
     pub(crate) fn new(
         recovery_points: Vec<(TopicPartition, Offset)>,
         log_starts: Vec<(TopicPartition, Offset)>,
@@ -139,12 +142,14 @@ impl Checkpoints {
 
 impl DirectoryState {
     /// Returns the published offsets of a log, which initially come from the checkpoint files.
+    // RENAME local known logs
     pub(crate) fn log_offsets(&self, partition: &TopicPartition) -> LogOffsets {
         let known = lock(&self.checkpoints.logs);
         known.get(partition).copied().unwrap_or_default()
     }
 
     /// Publishes the offsets of a log for the next checkpoint.
+    // RENAME local known logs
     pub(crate) fn publish_log_state(
         &self,
         partition: &TopicPartition,
@@ -163,6 +168,7 @@ impl DirectoryState {
     }
 
     /// Records the high watermark of a log for the next checkpoint.
+    // RENAME local known offsets
     pub(crate) fn record_high_watermark(&self, partition: &TopicPartition, offset: Offset) {
         self.checkpoints
             .change(partition, |known| known.high_watermark = Some(offset));
@@ -175,6 +181,7 @@ impl DirectoryState {
 
     /// Durably lowers the recovery point before a log is truncated to `offset`. Otherwise a crash
     /// after the truncation would look like the loss of flushed records.
+    // RENAME local known offsets
     pub(crate) fn lower_recovery_point(
         &self,
         partition: &TopicPartition,
@@ -186,8 +193,10 @@ impl DirectoryState {
         self.write_unless(Kind::RecoveryPoints, partition, |it| it <= Some(offset))
     }
 
-    /// Durably sets the log start offset before a log is emptied. With a lower checkpoint a crash
-    /// could make the log end there; with a higher one a restart would hide the next records.
+    /// Durably sets the log start offset before a log is emptied. If the checkpoint were lower, the
+    /// log could end at that lower offset after a crash. If it were higher, a restart would hide
+    /// newly appended records.
+    // RENAME local known offsets
     pub(crate) fn set_log_start(
         &self,
         partition: &TopicPartition,
@@ -203,6 +212,7 @@ impl DirectoryState {
 
     /// Durably lowers the high watermark before a log is truncated to `offset`. Otherwise the
     /// records that replace the truncated ones would count as committed after a crash.
+    // RENAME local known offsets
     pub(crate) fn lower_high_watermark(
         &self,
         partition: &TopicPartition,
@@ -230,7 +240,7 @@ impl DirectoryState {
     }
 
     /// Lowers all high watermarks to the recovery points after a machine crash. The records above
-    /// may be gone, and other replicas may have been told to truncate them.
+    /// the recovery point may be lost, and other replicas may have truncated them.
     pub(crate) fn cap_high_watermarks_at_recovery_points(&self) -> Result<(), LogError> {
         let marks = &self.checkpoints.high_watermarks;
         let flushed = |partition: &_| {
@@ -246,6 +256,7 @@ impl DirectoryState {
 
     /// Forgets a deleted log. Its entries may stay in the files, because
     /// [`Self::forget_checkpoints`] runs before a log of the same name is created.
+    // RENAME local known offsets
     pub(crate) fn forget(&self, partition: &TopicPartition) {
         let checkpoints = &self.checkpoints;
         checkpoints.change(partition, |known| {
@@ -260,6 +271,7 @@ impl DirectoryState {
 
     /// Durably removes a partition from all checkpoints, so that a new log of that name does not
     /// inherit its entries.
+    // RENAME local known offsets
     pub(crate) fn forget_checkpoints(&self, partition: &TopicPartition) -> Result<(), LogError> {
         let checkpoints = &self.checkpoints;
         checkpoints.change(partition, |known| {
@@ -323,6 +335,7 @@ impl DirectoryState {
     }
 
     /// Writes a file unless its entry for `partition` is certain to satisfy `condition`.
+    // RENAME write_unless write_unless_guaranteed
     fn write_unless(
         &self,
         kind: Kind,
@@ -336,6 +349,7 @@ impl DirectoryState {
     }
 
     /// Returns whether any log other than the metadata log is still open.
+    // RENAME local known logs
     pub(crate) fn any_open(&self) -> bool {
         let apart = lock(&self.metadata_partition).clone();
         let known = lock(&self.checkpoints.logs);
@@ -349,3 +363,6 @@ impl DirectoryState {
         self.log_offsets(partition).state != LogState::Unopened
     }
 }
+// RENAME all marks high_watermarks
+// RENAME all apart metadata_partition
+// RENAME all mark high_watermark

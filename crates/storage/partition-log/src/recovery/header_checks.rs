@@ -10,13 +10,13 @@ use crate::log::PartitionLog;
 use crate::names::FileKind;
 use crate::scan::{BatchScan, InvalidBytes};
 
-/// How many batches may confirm a new leader epoch. With only one, a lowered epoch in that batch
-/// would be blamed on the intact batch before it.
+/// Number of following batches that are checked to confirm a new leader epoch. If only one were
+/// checked and its epoch were corrupt, the intact batch before it would be rejected.
 const CONFIRMING_BATCHES: usize = 2;
 
 impl PartitionLog {
-    /// Returns `batch` unless its surroundings contradict its header. `scan` is positioned after
-    /// it.
+    /// Returns `batch`, or `InvalidBytes` if its base offset or leader epoch contradicts the
+    /// neighboring batches. `scan` must be positioned after the batch.
     pub(super) fn check_header(
         &self,
         index: usize,
@@ -41,8 +41,9 @@ impl PartitionLog {
         }))
     }
 
-    /// A gap must be confirmed by the next batch. Without one, the log must be compacted or the gap
-    /// must end at the recovery point.
+    /// Returns whether the batch leaves an offset gap that suggests a corrupt base offset. A gap is
+    /// accepted if the next batch is consistent with it. If there is no next batch, the log must be
+    /// compacted or the gap must end at the recovery point.
     fn leaves_unconfirmed_gap(
         &self,
         index: usize,
@@ -59,8 +60,8 @@ impl PartitionLog {
         Ok(!is_confirmed)
     }
 
-    /// Returns whether the batch overlaps a segment that cannot be a leftover of an interrupted
-    /// truncation.
+    /// Returns whether the batch overlaps the segment at `index`, unless an interrupted truncation
+    /// could explain the overlap.
     fn overlaps_intact_segment(&self, index: usize, header: &BatchHeader, warm: bool) -> bool {
         self.segments.get(index).is_some_and(|segment| {
             header.last_offset() >= segment.base && (warm || segment.base < self.recovery_point)
@@ -129,3 +130,5 @@ impl PartitionLog {
         Ok(epochs)
     }
 }
+// RENAME all rebuilt state
+// RENAME all written checkpointed

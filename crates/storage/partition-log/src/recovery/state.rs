@@ -13,20 +13,21 @@ pub(super) struct RecoveryState {
     /// The content of the leader epoch checkpoint, the only source of epochs within corrupt ranges.
     pub(super) checkpointed_epochs: LeaderEpochs,
     pub(super) producers: Producers,
-    /// The first offset gap in the current segment that has no invalid bytes.
+    /// The first offset gap in the current segment that lies between two valid, adjacent batches.
     pub(super) gap: Option<CorruptRange>,
     pub(super) recovery: Recovery,
 }
 
 impl RecoveryState {
-    /// Replaces the epochs read from misplaced batches in a range with the checkpointed ones.
+    /// Replaces the epochs in a range with the checkpointed ones, because the batches they were
+    /// read from turned out to be at the wrong position.
     pub(super) fn reset_epochs_within(&mut self, damaged: &Range<Offset>, behind: LeaderEpoch) {
         self.epochs.truncate_from_end(damaged.start);
         self.restore_epochs_within(damaged, behind);
     }
 
-    /// Adds the checkpointed epochs that start within a range, up to the epoch of the batch after
-    /// it.
+    /// Adds the checkpointed epochs that start within `range` and do not exceed `next_epoch`, the
+    /// epoch of the batch after the range.
     pub(super) fn restore_epochs_within(&mut self, damaged: &Range<Offset>, behind: LeaderEpoch) {
         for entry in self.checkpointed_epochs.entries() {
             let latest = self.epochs.latest().map(|latest| latest.epoch);
@@ -39,3 +40,5 @@ impl RecoveryState {
         }
     }
 }
+// RENAME all damaged range
+// RENAME all behind next_epoch

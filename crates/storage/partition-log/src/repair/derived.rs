@@ -1,5 +1,5 @@
-//! Rebuilds the state that was derived without the batches that a repair has now restored:
-//! transaction indexes, producer snapshots and the producer state in memory.
+//! Rebuilds the transaction indexes, producer snapshots and in-memory producer state after a
+//! repair. They were computed without the batches that the repair has restored.
 
 use std::ops::Range;
 
@@ -17,9 +17,9 @@ struct Snapshot {
 }
 
 impl PartitionLog {
-    /// Replays the log from the segment of `repaired` (blocking). The replay ends at the first
-    /// snapshot that agrees with it, at the end of the log, or at the next corrupt range, whose own
-    /// repair continues from there.
+    /// Replays the log, starting with the segment that contains `repaired` (blocking). The replay
+    /// stops at the first snapshot that matches the replayed state, at the end of the log, or at
+    /// the next corrupt range. Repairing that range continues the replay.
     ///
     /// This must complete before the range is removed from `damaged-ranges`, so that a crash
     /// repeats both the repair and the replay.
@@ -123,8 +123,9 @@ impl PartitionLog {
     }
 }
 
-/// Returns whether a stored snapshot already reflects the batches in `changed`. It may lack
-/// producers that have expired, and have idle ones whose batches were deleted.
+/// Returns whether a stored snapshot already reflects the batches in `changed`. The snapshot may
+/// lack producers that have expired, and may contain idle producers whose batches were deleted.
+// RENAME agrees is_snapshot_current
 fn agrees(stored: &Producers, replayed: &Producers, changed: &Range<Offset>) -> bool {
     let state = |it: ProducerView| {
         let epochs = (it.producer_epoch, it.coordinator_epoch);
@@ -138,3 +139,5 @@ fn agrees(stored: &Producers, replayed: &Producers, changed: &Range<Offset>) -> 
     let mut others = stored.iter();
     has_replayed && others.all(|it| is_idle(&it) || replayed.get(it.producer_id).is_some())
 }
+// RENAME all damage range
+// RENAME all next_damage next_corrupt

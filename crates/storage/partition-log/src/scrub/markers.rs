@@ -93,3 +93,5 @@ impl PartitionLog {
         self.rebuild_indexes(&[index])
     }
 }
+// RENAME all seen span
+// RENAME all inside remaining

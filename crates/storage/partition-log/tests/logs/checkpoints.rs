@@ -25,6 +25,7 @@ fn run(checkpoint: &Checkpoint) {
     checkpoint.run().unwrap();
 }
 
+// RENAME entry checkpointed_offset
 fn entry(fixture: &Fixture, file: &str) -> Option<i64> {
     let content = fixture.disk.content(&Path::new(ROOT).join(file));
     let text = String::from_utf8(content).unwrap();
@@ -107,7 +108,7 @@ fn delayed_checkpoint_does_not_write_to_released_directory() {
 }
 
 #[test]
-fn next_checkpoint_flushes_start_advanced_marker() {
+fn log_start_marker_is_flushed_by_next_checkpoint() {
     let mut fixture = Fixture::new(LogConfig {
         compacted: true,
         ..small_config()

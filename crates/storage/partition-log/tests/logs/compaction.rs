@@ -203,6 +203,7 @@ impl CompactionFixture {
     }
 
     /// Returns the base offsets of all segments.
+    // RENAME bases segment_bases
     fn bases(&self) -> BTreeSet<i64> {
         let names = match self.log.as_ref().is_some_and(PartitionLog::exists) {
             true => self.names(),
@@ -322,10 +323,12 @@ fn compaction_retains_latest_record_per_key() {
 }
 
 /// Returns a flushed log with 40 versions of each of 10 keys.
+// RENAME filled filled_log
 fn filled() -> CompactionFixture {
     filled_with(200)
 }
 
+// RENAME filled_with log_with_batches
 fn filled_with(batches: u16) -> CompactionFixture {
     let mut fixture = CompactionFixture::new(config());
     for number in 0..batches {
@@ -337,11 +340,13 @@ fn filled_with(batches: u16) -> CompactionFixture {
     fixture
 }
 
+// RENAME newest latest_values
 fn newest(records: &Records) -> BTreeMap<Option<u8>, Option<String>> {
     records.values().cloned().collect()
 }
 
 #[test]
+// RENAME local there recovered
 fn crash_at_any_point_of_cleaning_loses_no_records() {
     let mut intact = filled_with(60);
     let before = intact.records();
@@ -420,6 +425,7 @@ fn replaced_segments_are_removed_during_cleaning() {
 }
 
 #[test]
+// RENAME local there remaining
 fn full_disk_aborts_cleaning_without_data_loss() {
     for space in [0, 100, 500, 1500] {
         let mut fixture = filled();
@@ -587,7 +593,7 @@ fn corrupt_log_is_not_cleaned() {
 }
 
 #[test]
-fn compaction_lags_and_last_stable_offset_control_cleanable_range() {
+fn cleanable_range_respects_lag_settings_and_last_stable_offset() {
     let mut fixture = filled();
     let now = fixture.now;
     assert!(fixture.log().cleanable(Offset(3), now).unwrap().is_none());
@@ -610,3 +616,10 @@ fn compaction_lags_and_last_stable_offset_control_cleanable_range() {
     assert!(found.is_overdue && found.is_due(1.0));
     assert_eq!(Some(&found.below.0), fixture.bases().last());
 }
+// RENAME all terms options
+// RENAME all there records_before
+// RENAME all place index
+// RENAME all left remaining
+// RENAME all found cleanable
+// RENAME all young with_min_lag
+// RENAME all deletes delete_policy

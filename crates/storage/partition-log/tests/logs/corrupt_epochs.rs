@@ -12,6 +12,7 @@ const EPOCHS: [i32; 30] = [
 ];
 const END_OF_EPOCH_FIELD: usize = 16;
 
+// RENAME build log_with_epochs
 fn build() -> Fixture {
     let mut fixture = Fixture::new(small_config());
     for epoch in EPOCHS {

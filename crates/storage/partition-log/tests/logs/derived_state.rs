@@ -46,6 +46,7 @@ fn transactional_log() -> Fixture {
     fixture
 }
 
+// RENAME aborted aborted_transactions
 fn aborted(fixture: &mut Fixture) -> Vec<(i64, i64, i64)> {
     let found = fixture.log().aborted_in(Offset(0)..Offset(END)).unwrap();
     let found = found.iter();
@@ -229,7 +230,7 @@ fn repaired_commit_and_abort_markers_take_effect() {
 }
 
 #[test]
-fn transaction_whose_marker_may_be_corrupt_is_not_readable_as_committed() {
+fn read_committed_fails_if_transaction_marker_may_be_corrupt() {
     let mut intact = transactional_log();
     let mut fixture = recovered_without_marker(&mut intact, 7);
     let undecided = fixture.log().aborted_in(Offset(0)..Offset(6));

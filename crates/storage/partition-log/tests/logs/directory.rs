@@ -105,7 +105,7 @@ fn recreated_topic_does_not_inherit_records() {
 }
 
 #[test]
-fn stray_log_is_deleted_only_after_removal_record_and_retention() {
+fn stray_log_is_kept_until_topic_is_deleted_and_retention_expires() {
     const KEPT_MS: i64 = 7 * 86_400_000;
     let strays = |fixture: &Fixture| {
         let names = fixture.disk.names(Path::new(ROOT));

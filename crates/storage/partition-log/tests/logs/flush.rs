@@ -6,7 +6,7 @@ use types::Offset;
 use crate::support::*;
 
 #[test]
-fn truncation_during_flush_limits_recovery_point() {
+fn recovery_point_does_not_pass_truncation_during_flush() {
     let config = LogConfig {
         flush_messages: Some(1),
         ..small_config()

@@ -284,3 +284,7 @@ fn compaction_retains_same_records_as_kafka() {
         std::fs::remove_dir_all(&theirs).unwrap();
     }
 }
+// RENAME all terms options
+// RENAME all then cleaning_time
+// RENAME all left actual
+// RENAME all differs first_difference

@@ -45,6 +45,8 @@ fn lost_indexes_are_rebuilt() {
 type IndexFault = fn(&[u8]) -> Vec<u8>;
 
 #[test]
+// RENAME local left corrupted
+// RENAME local retained outcome
 fn corrupt_time_index_affects_neither_retention_nor_lookups() {
     const ENTRY: usize = 12;
     let zeroes = |intact: &[u8]| vec![0; intact.len()];
@@ -268,8 +270,8 @@ fn cleanly_closed_log_loads_producers_despite_corruption() {
     assert_eq!(fixture.log().log_end_offset(), Offset(8));
 }
 
-/// A replica cannot lead or follow without its epochs. If the checkpoint is lost and a batch is
-/// corrupt, the other batches provide them.
+/// A replica cannot lead or follow without its leader epochs. If the checkpoint is lost and a batch
+/// is corrupt, the epochs are derived from the intact batches.
 #[test]
 fn epochs_are_rebuilt_from_batches_around_corruption() {
     let mut fixture = Fixture::new(small_config());
@@ -293,3 +295,6 @@ fn epochs_are_rebuilt_from_batches_around_corruption() {
     assert_eq!(epochs, [(1, 1), (2, 4)]);
     assert_eq!(fixture.log().corrupt_ranges()[0].start, Offset(0));
 }
+// RENAME all damage corrupt_content
+// RENAME all known epoch_starts
+// RENAME all found actual

@@ -56,7 +56,7 @@ fn lost_first_segment_is_reported() {
 }
 
 #[test]
-fn interrupted_deletion_is_not_reported() {
+fn interrupted_segment_deletion_is_not_reported_as_loss() {
     let mut fixture = filled(40);
     fixture.crash_process();
     let (from, to) = (segment_path(0, "log"), segment_path(0, "log.deleted"));
@@ -79,7 +79,7 @@ fn lost_directory_is_reported_once() {
 }
 
 #[test]
-fn checkpoints_of_deleted_log_do_not_apply_to_successor() {
+fn recreated_log_ignores_checkpoints_of_deleted_log() {
     let mut fixture = filled(40);
     fixture.directory().write_checkpoints().unwrap();
     let now = fixture.now.instant;
@@ -93,7 +93,7 @@ fn checkpoints_of_deleted_log_do_not_apply_to_successor() {
 }
 
 #[test]
-fn truncation_into_gap_between_segments_ends_before_gap() {
+fn truncating_into_lost_segment_ends_log_at_previous_segment() {
     let mut fixture = filled(40);
     let gap = segment_bases(&fixture)[1];
     fixture.close_clean();
@@ -112,7 +112,7 @@ fn truncation_into_gap_between_segments_ends_before_gap() {
 }
 
 #[test]
-fn checkpoints_do_not_apply_to_log_assigned_after_startup() {
+fn log_assigned_after_startup_ignores_old_checkpoints() {
     let mut fixture = filled(40);
     fixture.close_clean();
     fixture.disk.remove_dir_all(&log_path()).unwrap();

@@ -93,8 +93,8 @@ fn recovery_detects_misplaced_batches_by_their_offsets() {
     }
 }
 
-/// The last flushed batches land earlier in the file, so the log appears to end there during
-/// recovery.
+/// The last flushed batches are written to an earlier position in the file, so recovery could
+/// mistake that position for the end of the log.
 #[test]
 fn misdirected_tail_does_not_truncate_flushed_records() {
     let mut intact = filled(38);
@@ -146,8 +146,8 @@ fn misdirected_tail_does_not_truncate_flushed_records() {
     }
 }
 
-/// The misplaced batches may look like the end of the flushed data, although more was appended
-/// after their intended position.
+/// Recovery could mistake the wrongly positioned batches for the end of the flushed data, although
+/// more records were appended after their intended position.
 #[test]
 fn records_after_misdirected_write_survive_process_crash() {
     let mut intact = filled(38);
@@ -194,7 +194,7 @@ fn records_after_misdirected_write_survive_process_crash() {
 /// The CRC does not cover the base offset, which may survive while the rest is overwritten by
 /// another batch with the same record count.
 #[test]
-fn misplaced_batch_body_behind_intact_base_offset_is_repaired() {
+fn batch_overwritten_after_its_base_offset_is_repaired() {
     let filled = || {
         let mut fixture = Fixture::new(small_config());
         for number in 0..24 {
@@ -268,7 +268,7 @@ fn corrupt_base_offset_of_last_batch_in_segment_is_repaired() {
 }
 
 #[test]
-fn truncation_into_gap_within_segment_ends_before_gap() {
+fn truncating_into_offset_gap_ends_log_at_previous_batch() {
     let mut fixture = filled(2);
     let now = fixture.now;
     let later = batches_of(&mut filled(40), Offset(40), Offset(42));
@@ -276,3 +276,9 @@ fn truncation_into_gap_within_segment_ends_before_gap() {
     fixture.log().truncate_to(Offset(10), now).unwrap();
     assert_eq!(fixture.log().log_end_offset(), Offset(4));
 }
+// RENAME all places positions
+// RENAME all damaged corrupted
+// RENAME all is_whole keeps_header_intact
+// RENAME all behind unflushed_values
+// RENAME all place target
+// RENAME all found corrupt_ranges

@@ -43,6 +43,7 @@ impl Model {
     }
 }
 
+// RENAME Run ModelTest
 struct Run {
     fixture: Fixture,
     model: Model,
@@ -73,6 +74,7 @@ impl Run {
         }
     }
 
+    // RENAME batches random_batches
     fn batches(&mut self) -> Vec<Vec<String>> {
         let count = 1 + self.rng.next_below(4);
         (0..count)
@@ -168,6 +170,7 @@ impl Run {
         self.model.advance(offset);
     }
 
+    // RENAME retain enforce_retention
     fn retain(&mut self) {
         let high_watermark =
             self.model.start + self.rng.next_below(self.model.values.len() as u64 + 1) as i64;
@@ -358,3 +361,7 @@ fn log_matches_model_under_random_operations() {
         assert!(ended.is_ok(), "HIGHWATER_SEED={seed} HIGHWATER_SEEDS=1");
     }
 }
+// RENAME all follows is_follower
+// RENAME all known expected
+// RENAME all gone new_start
+// RENAME all ended result

@@ -8,6 +8,7 @@ use types::{BrokerEpoch, LeaderEpoch, PartitionIndex, TopicId, TopicPartition};
 
 const ID: TopicId = TopicId::from_u128(4711);
 
+// RENAME numbered partition_with_index
 fn numbered(partition: i32) -> TopicPartition {
     TopicPartition {
         partition: PartitionIndex(partition),
@@ -117,7 +118,7 @@ fn new_logs_file_is_removed_after_clean_shutdown() {
 }
 
 #[test]
-fn unflushed_log_prevents_clean_shutdown_marker() {
+fn shutdown_is_not_clean_if_a_log_is_unflushed() {
     let mut fixture = Fixture::new(small_config());
     fixture.append(0, &["first"]);
     fixture.log().begin_close().unwrap();
@@ -125,3 +126,6 @@ fn unflushed_log_prevents_clean_shutdown_marker() {
     let directory = fixture.directory.take().unwrap();
     assert!(!directory.close_clean(BrokerEpoch(7)).unwrap());
 }
+// RENAME all named new_logs
+// RENAME all forgotten lost_count
+// RENAME all found topic_id

@@ -111,6 +111,7 @@ fn read(fixture: &mut Fixture, from: i64) -> Vec<(i64, String)> {
     found
 }
 
+// RENAME each_format for_each_format
 fn each_format(check: impl Fn(Fixture, u8)) {
     for magic in [0, 1] {
         for is_compressed in [false, true] {
@@ -215,3 +216,5 @@ fn corrupt_legacy_message_is_reported_and_rest_is_readable() {
         assert!(matches!(error, LogError::Corrupt { .. }), "{error}");
     });
 }
+// RENAME all damaged corrupt
+// RENAME all found records_read

@@ -1,4 +1,4 @@
-//! The segments that a log keeps while it is copied again.
+//! Tests the old segments that a replica keeps while it copies its log from the leader again.
 
 use std::time::Duration;
 
@@ -9,6 +9,7 @@ use types::Offset;
 use crate::support::scrubbing::*;
 use crate::support::*;
 
+// RENAME previous previous_segment_bases
 fn previous(fixture: &Fixture) -> Vec<i64> {
     let names = fixture.disk.names(&log_path());
     let bases = names
@@ -36,6 +37,7 @@ fn copy_up_to(fixture: &mut Fixture, end: i64) {
     fixture.log().drop_previous_below(Offset(end), now).unwrap();
 }
 
+// RENAME emptied log_being_recopied
 fn emptied() -> (Fixture, Vec<i64>) {
     let mut fixture = filled(40);
     let (bases, now) = (segment_bases(&fixture), fixture.now);
@@ -44,7 +46,7 @@ fn emptied() -> (Fixture, Vec<i64>) {
 }
 
 #[test]
-fn previous_segments_stay_readable_until_copy_passes_them() {
+fn old_segments_stay_readable_until_their_records_are_recopied() {
     let (mut fixture, bases) = emptied();
     copy_up_to(&mut fixture, bases[2] + 2);
     fixture.restart_clean();

@@ -72,7 +72,7 @@ fn read_returns_whole_batches_within_size_limit() {
 }
 
 #[test]
-fn read_stops_at_high_watermark() {
+fn read_respects_upper_offset_limit_and_log_bounds() {
     let mut fixture = Fixture::new(small_config());
     fill(&mut fixture, 30);
     for up_to in (0..=60).step_by(2) {
@@ -91,7 +91,7 @@ fn read_stops_at_high_watermark() {
 }
 
 #[test]
-fn read_reports_earlier_send_failure() {
+fn read_fails_after_disk_error_while_sending_file() {
     let mut fixture = Fixture::new(small_config());
     fill(&mut fixture, 5);
     let has_failed = &fixture.disk.has_read_failure;
@@ -99,3 +99,4 @@ fn read_reports_earlier_send_failure() {
     let error = fixture.log().read(&read_to_end(0)).unwrap_err();
     assert!(error.is_disk_failure(), "{error}");
 }
+// RENAME all place index

@@ -294,7 +294,7 @@ fn epoch_starting_in_corrupt_batch_keeps_its_start_offset() {
 
 /// The log start offset is checkpointed periodically, but the epochs are written on every flush.
 #[test]
-fn deleted_records_restored_by_crash_have_leader_epochs() {
+fn records_that_reappear_after_crash_keep_their_leader_epochs() {
     let mut fixture = Fixture::new(small_config());
     for epoch in [0, 2, 5] {
         for _ in 0..4 {
@@ -319,7 +319,7 @@ fn deleted_records_restored_by_crash_have_leader_epochs() {
 }
 
 #[test]
-fn recovery_reports_flushed_end_only_after_machine_crash() {
+fn flushed_end_offset_is_reported_only_after_machine_crash() {
     let mut fixture = Fixture::new(small_config());
     fixture.append(0, &["flushed"]);
     fixture.flush();
@@ -339,6 +339,7 @@ fn recovery_reports_flushed_end_only_after_machine_crash() {
     assert_eq!(fixture.recovery.flushed_end, Some(Offset(1)));
 }
 
+// RENAME outcome check_sequence
 fn outcome(fixture: &mut Fixture, sequence: i32, id: i64) -> Option<SequenceOutcome> {
     let append = ProducerAppend {
         producer_id: ProducerId(id),
@@ -456,6 +457,7 @@ fn write_transactions(
 }
 
 /// Returns the aborted transactions of the whole log.
+// RENAME aborted_in_all all_aborted_transactions
 fn aborted_in_all(fixture: &mut Fixture) -> Vec<(Offset, Offset)> {
     let found = fixture.log().aborted_in(Offset(0)..Offset(1000)).unwrap();
     let found = found.iter();
@@ -560,3 +562,8 @@ fn closed_log_reopens_without_recovery() {
     fixture.restart_clean();
     assert_eq!(fixture.values().len(), 61);
 }
+// RENAME all place position
+// RENAME all damaged corrupt
+// RENAME all known actual
+// RENAME all cut removed_bytes
+// RENAME all left remaining

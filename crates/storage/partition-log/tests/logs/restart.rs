@@ -105,7 +105,7 @@ fn append_after_clean_shutdown_is_rejected() {
 }
 
 #[test]
-fn open_log_prevents_clean_shutdown_marker() {
+fn shutdown_is_not_clean_if_a_log_is_still_open() {
     let mut fixture = Fixture::new(small_config());
     fill(&mut fixture, 1);
     fixture.log = None;
@@ -227,3 +227,4 @@ fn highest_controller_epoch_survives_machine_crash() {
     fixture.directory().set_controller_epoch(older).unwrap();
     assert_eq!(fixture.directory().controller_epoch(), ControllerEpoch(12));
 }
+// RENAME all asked pending

@@ -82,6 +82,7 @@ fn corruption_found_on_full_disk_is_repaired() {
 }
 
 #[test]
+// RENAME local cut lost_bytes
 fn segment_with_lost_tail_is_repaired() {
     let mut intact = filled(40);
     let values = intact.values();
@@ -189,6 +190,7 @@ fn concurrent_truncation_invalidates_scrub_and_repair() {
 
 /// The truncation offset lies within a corrupt range that starts in committed records.
 #[test]
+// RENAME local cut truncation_offset
 fn partially_truncated_corrupt_range_is_repaired() {
     let mut intact = filled(38);
     let base = segment_bases(&intact).last().copied().unwrap();
@@ -275,7 +277,7 @@ fn scrub_pass_ends_although_log_keeps_growing() {
 }
 
 #[test]
-fn repair_restores_start_of_uncheckpointed_epoch() {
+fn repair_restores_epoch_start_offset_missing_from_checkpoint() {
     let build = || {
         let mut fixture = Fixture::new(small_config());
         for epoch in [2, 5, 5] {
@@ -299,3 +301,12 @@ fn repair_restores_start_of_uncheckpointed_epoch() {
         intact.log().epochs().unwrap()
     );
 }
+// RENAME all damaged corrupted
+// RENAME all known corrupt_offsets
+// RENAME all is_damaged is_corrupt
+// RENAME all refused result
+// RENAME all place position
+// RENAME all right original
+// RENAME all broken bad_crc
+// RENAME all elsewhere other_offsets
+// RENAME all is_right is_expected

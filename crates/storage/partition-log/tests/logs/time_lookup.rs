@@ -20,6 +20,7 @@ fn append(fixture: &mut Fixture, times: &[i64]) {
 }
 
 /// Returns the offset and the timestamp of the record with the largest timestamp.
+// RENAME latest max_timestamp_record
 fn latest(fixture: &mut Fixture) -> Option<(i64, i64)> {
     let found = fixture.log().offset_of_max_timestamp().unwrap();
     found.map(|found| (found.offset.0, found.timestamp.0))
@@ -106,3 +107,4 @@ fn timestamp_lookup_returns_first_matching_offset() {
         Offset(21)
     );
 }
+// RENAME all wanted expected

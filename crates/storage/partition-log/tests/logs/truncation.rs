@@ -149,7 +149,7 @@ fn truncation_below_recovery_point_is_not_reported_as_corruption() {
 /// The same batches may be appended again with another epoch, and a torn page would mix both
 /// versions.
 #[test]
-fn truncation_of_recovered_records_above_recovery_point_is_durable() {
+fn truncation_of_records_from_previous_run_is_flushed() {
     for seed in 0..40 {
         let mut fixture = Fixture::new(small_config());
         fill_with_pairs(&mut fixture, 6);
@@ -221,8 +221,8 @@ fn truncation_across_unknown_corruption_leaves_repairable_log() {
     }
 }
 
-/// Otherwise the next batch could have a lower epoch than the deleted ones before it, and recovery
-/// would discard it as stale.
+/// If the deleted records stayed in the segment, the next batch could have a lower epoch than they
+/// have, and recovery would discard it as stale.
 #[test]
 fn truncation_to_log_start_also_removes_deleted_records() {
     for (start, cut) in [(8, 8), (12, 12), (7, 8), (8, 9)] {
@@ -264,6 +264,7 @@ fn truncation_to_log_start_also_removes_deleted_records() {
 
 /// Returns a log with ten flushed two-record batches in each of the epochs 4 and 6, and all
 /// checkpoints at the log end offset.
+// RENAME checkpointed checkpointed_log
 fn checkpointed() -> Fixture {
     let mut fixture = Fixture::new(small_config());
     for epoch in [4, 6] {
@@ -360,3 +361,12 @@ fn truncation_removes_whole_batches_and_their_epochs() {
         assert_eq!(fixture.values().len() as i64, end + 1);
     }
 }
+// RENAME all known actual
+// RENAME all marks_the_place empty_segment
+// RENAME all damaged corrupted
+// RENAME all damaged_at corrupt_batch
+// RENAME all cut truncate_at
+// RENAME all began result
+// RENAME all restarted result
+// RENAME all left remaining
+// RENAME all found recovered_end

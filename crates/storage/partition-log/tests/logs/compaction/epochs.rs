@@ -7,6 +7,7 @@ use types::{LeaderEpoch, Offset};
 use super::{CompactionFixture, OPTIONS, config};
 
 /// Returns a log with 20 updates of one key in each of the epochs 2, 5 and 7.
+// RENAME written log_with_three_epochs
 fn written() -> CompactionFixture {
     let mut fixture = CompactionFixture::new(config());
     for epoch in [2, 5, 7] {
@@ -32,6 +33,7 @@ fn copy_of(leader: &mut CompactionFixture, start: Offset) -> CompactionFixture {
     caught_up(copy, leader)
 }
 
+// RENAME caught_up replicate_from
 fn caught_up(mut copy: CompactionFixture, leader: &mut CompactionFixture) -> CompactionFixture {
     let (now, up_to) = (copy.now, leader.log().log_end_offset());
     while copy.log().log_end_offset() < up_to {
@@ -66,7 +68,7 @@ fn copy_of_compacted_log_has_correct_epoch_end_offsets() {
 }
 
 #[test]
-fn follower_learns_epoch_that_starts_at_leader_log_start() {
+fn follower_learns_epoch_that_begins_at_leaders_log_start_offset() {
     let mut leader = written();
     let now = leader.now;
     leader.log().advance_log_start(Offset(20), now).unwrap();
@@ -79,3 +81,4 @@ fn follower_learns_epoch_that_starts_at_leader_log_start() {
     let found = follower.log().end_of_epoch(LeaderEpoch(2)).unwrap();
     assert_eq!(found.unwrap().end_offset, Offset(20));
 }
+// RENAME all found epoch_end

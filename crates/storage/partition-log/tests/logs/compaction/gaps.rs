@@ -7,7 +7,7 @@ use types::Offset;
 use super::{CompactionFixture, config};
 
 #[test]
-fn copied_gaps_are_not_corruption_under_delete_policy() {
+fn replicated_offset_gaps_are_not_treated_as_corruption() {
     let mut fixture = CompactionFixture::new(LogConfig {
         compacted: false,
         ..config()

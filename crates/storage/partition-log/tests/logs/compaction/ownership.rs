@@ -1,4 +1,4 @@
-//! A log has at most one cleaning, which changes nothing that it does not own.
+//! Tests that only one cleaning runs per log, and that a stale cleaning changes nothing.
 
 use std::path::Path;
 
@@ -61,7 +61,7 @@ fn dropped_cleaning_releases_log() {
 }
 
 #[test]
-fn missing_or_short_output_replaces_no_segment() {
+fn segments_are_kept_if_cleaned_file_is_missing_or_truncated() {
     for is_missing in [true, false] {
         let mut fixture = filled();
         let (now, before) = (fixture.now, fixture.records());

@@ -1,4 +1,4 @@
-//! A repair must not mix two states of compaction in one log.
+//! Tests that a repair rejects batches from a replica that was compacted differently.
 
 use partition_log::{LogError, ReadRequest};
 use records::Batch;

@@ -14,6 +14,7 @@ use crate::support::MemoryDisk;
 #[derive(Clone, Debug)]
 pub(crate) struct DyingDisk {
     pub(crate) disk: MemoryDisk,
+    // RENAME left changes_left
     left: Arc<AtomicU64>,
 }
 
@@ -28,6 +29,7 @@ impl DyingDisk {
         self.left.store(changes, Ordering::Relaxed);
     }
 
+    // RENAME change count_change
     fn change(&self) -> io::Result<()> {
         let taken = self
             .left

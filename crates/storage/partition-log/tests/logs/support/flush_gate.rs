@@ -16,8 +16,9 @@ const DEADLOCK_TIMEOUT: Duration = Duration::from_secs(60);
 pub struct FlushGate(Mutex<Option<(Sender<()>, Receiver<()>)>>);
 
 impl FlushGate {
-    /// Runs `write` on another thread, and `meanwhile` while that is blocked in its first flush of
-    /// the log directory. The flush ends when `meanwhile` returns or calls its argument.
+    /// Runs `write` on another thread, blocks it in its first flush of the log directory, and then
+    /// runs `meanwhile`. The flush continues when `meanwhile` returns or calls its argument.
+    // RENAME during while_flush_blocked
     pub fn during(&self, write: impl FnOnce() + Send, meanwhile: impl FnOnce(&dyn Fn())) {
         let ((arrive, arrived), (release, released)) = (channel(), channel());
         *self.0.lock().unwrap() = Some((arrive, released));
@@ -30,6 +31,7 @@ impl FlushGate {
         });
     }
 
+    // RENAME pass wait_if_armed
     pub(super) fn pass(&self, directory: &Path) {
         let is_root = directory == Path::new(ROOT);
         let armed = self.0.lock().unwrap().take_if(|_| is_root);

@@ -52,7 +52,7 @@ pub struct MemoryDisk {
     syncs: Arc<AtomicU64>,
     /// Makes all files report that an earlier read has failed.
     pub has_read_failure: Arc<AtomicBool>,
-    /// If not zero, the read that counts this down to zero fails.
+    /// If this is `n > 0`, the `n`th read from now fails.
     pub reads_until_failure: Arc<AtomicU64>,
     /// Can block the flush of a directory.
     pub gate: Arc<flush_gate::FlushGate>,
@@ -105,6 +105,8 @@ impl MemoryDisk {
     /// Simulates a machine crash. Each unflushed page survives or not, and each file gets a length
     /// between its flushed and its current one. Directory entries always survive; the simulator
     /// tests their loss.
+    // RENAME local there available_end
+    // RENAME local left surviving
     pub fn crash_machine(&self, rng: &mut Rng) {
         let mut state = self.state.lock().unwrap();
         state.boot += 1;
@@ -430,6 +432,8 @@ impl fmt::Debug for MemoryFile {
 }
 
 impl External for MemoryFile {
+    // RENAME local there bytes
+    // RENAME local left remaining
     fn read_exact_at(&self, buffer: &mut [u8], position: u64) -> io::Result<()> {
         let countdown = &self.disk.reads_until_failure;
         let count_down = |left: u64| left.checked_sub(1);
@@ -763,3 +767,7 @@ pub fn decode(bytes: bytes::Bytes) -> Vec<(i64, String)> {
     }
     values
 }
+// RENAME all wanted requested
+// RENAME all makes creates
+// RENAME all held is_locked
+// RENAME all behind_end preallocated

@@ -10,6 +10,7 @@ use types::Offset;
 use super::{Fixture, log_path, small_config};
 
 /// Returns a flushed log of two-record batches that spans two leader epochs.
+// RENAME filled flushed_log
 pub fn filled(batches: usize) -> Fixture {
     let mut fixture = Fixture::new(small_config());
     for number in 0..batches {
@@ -46,6 +47,7 @@ pub fn segment_bases(fixture: &Fixture) -> Vec<i64> {
 }
 
 /// Reads the batches in `from..up_to` from an intact replica.
+// RENAME batches_of read_batches
 pub fn batches_of(intact: &mut Fixture, from: Offset, up_to: Offset) -> Vec<Batch> {
     let request = ReadRequest {
         from,
@@ -101,3 +103,5 @@ pub fn repair_with_widening(
         fixture.log().corrupt_ranges()
     );
 }
+// RENAME all place position
+// RENAME all moved case
