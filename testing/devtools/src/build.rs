@@ -51,3 +51,5 @@ fn build(arguments: &[&str], folder: &str, program: &str) -> Result<PathBuf, Fai
         false => Err(format!("{program} does not build")),
     }
 }
+// RENAME all folder profile_dir
+// RENAME all built status

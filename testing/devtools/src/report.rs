@@ -60,8 +60,8 @@ impl Outcome {
 }
 
 impl Outcome {
-    /// Returns a check that this machine cannot run regardless of what is installed. It is skipped
-    /// even in CI.
+    /// Returns the outcome for a check that this machine cannot run regardless of what is
+    /// installed. It is skipped even in CI.
     #[must_use]
     pub fn impossible(name: impl Into<String>, why: impl fmt::Display) -> Self {
         Self {
@@ -184,3 +184,6 @@ mod tests {
         );
     }
 }
+// RENAME all why reason
+// RENAME all ending status
+// RENAME all printed output

@@ -29,6 +29,7 @@ impl Steps {
     }
 
     /// Adds the totals that a child program reported.
+    // RENAME count add_tally
     pub fn count(&mut self, tally: Tally) {
         self.external.passed += tally.passed;
         self.external.failed += tally.failed;
@@ -128,3 +129,6 @@ mod tests {
         assert!(summary.contains("a::b"), "{summary}");
     }
 }
+// RENAME all why reason
+// RENAME all begun started
+// RENAME all own direct

@@ -262,3 +262,5 @@ mod tests {
         assert_eq!(Value::parse(b""), None);
     }
 }
+// RENAME all whats events
+// RENAME all what event

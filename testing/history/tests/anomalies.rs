@@ -514,7 +514,7 @@ fn detects_double_assignment_and_wrong_committed_offsets() {
 
 /// Deleted records may reappear after a leader change, but all later records must survive.
 #[test]
-fn log_start_advances_only_on_request() {
+fn detects_log_start_advancing_without_delete_request() {
     let promises = Guarantees {
         only_requests_delete: true,
         ..Guarantees::default()
@@ -595,3 +595,9 @@ fn loss_outside_guarantees_is_not_reported() {
     assert_eq!(anomaly_kinds(&promises, unclean), []);
     assert_ne!(anomaly_kinds(&Guarantees::default(), unclean), []);
 }
+// RENAME all promises guarantees
+// RENAME all why failure
+// RENAME all script builder
+// RENAME all sound valid
+// RENAME all unasked unrequested
+// RENAME all fails failed_send

@@ -110,3 +110,4 @@ impl Groups {
         commits.read = commits.read.max(Some(offset));
     }
 }
+// RENAME all place assignment

@@ -19,13 +19,16 @@ use sweep::HistoryChecker;
 pub struct Guarantees {
     /// Whether records that were acknowledged with `acks=all` or delivered to a consumer must
     /// survive. False if the run had more unclean failures than replication tolerates.
+    // RENAME committed_survives committed_records_survive
     pub committed_survives: bool,
     /// Whether records that were acknowledged with `acks=1` must survive. True only if no leader
     /// failed.
+    // RENAME acks_one_survives acks_one_records_survive
     pub acks_one_survives: bool,
     /// Whether the history ends with a complete read of each partition.
     pub ends_with_final_reads: bool,
     /// Whether records are deleted only on request, and not by retention.
+    // RENAME only_requests_delete deletes_only_on_request
     pub only_requests_delete: bool,
     /// Maximum time in nanoseconds until an acknowledged record is visible to polls, or `None` for
     /// no limit.
@@ -69,23 +72,27 @@ pub enum AnomalyKind {
     InternalNonmonotonicPoll,
     /// A producer's later send received a lower offset.
     NonmonotonicSend,
-    /// A send received a lower offset than another that was acknowledged before it began.
+    /// A send received a lower offset than an earlier send that had already been acknowledged.
     RealtimeOrder,
     /// An acknowledged record took too long to become visible.
     RealtimeLag,
     /// A poll returned records at or above the high watermark of the same response.
     AboveWatermark,
     /// A client saw the end offset decrease.
+    // RENAME EndWentBack EndOffsetDecreased
     EndWentBack,
-    /// A client saw the log start offset decrease from a value that no deletion request had set.
+    /// A client saw the log start offset decrease, and no DeleteRecords request explains it.
+    // RENAME StartWentBack LogStartOffsetDecreased
     StartWentBack,
     /// The log start offset is higher than any deletion request specified.
+    // RENAME DeletedUnasked UnrequestedDeletion
     DeletedUnasked,
     /// A poll returned records below the log start offset of the same response.
     BelowStart,
     /// Two members own the same partition in one generation.
     TwoOwners,
     /// A group's committed offset decreased.
+    // RENAME CommitWentBack CommittedOffsetDecreased
     CommitWentBack,
     /// A group has a committed offset that no client committed.
     PhantomCommit,
@@ -166,3 +173,5 @@ pub fn check(entries: &[Entry], guarantees: &Guarantees) -> Report {
     }
     sweep.finish()
 }
+// RENAME all place location
+// RENAME all sweep checker

@@ -34,7 +34,8 @@ struct ClientState {
     log_start: i64,
     /// The records of the final pass.
     final_records: BTreeMap<i64, Value>,
-    /// Start time of the latest poll of the final pass. Records written later need not be in it.
+    /// Start time of the last poll in the final read of the partition. Records written later may be
+    /// missing from that read.
     final_poll_start: u64,
     is_final_reader: bool,
     final_log_start: i64,
@@ -179,8 +180,8 @@ impl Partition {
         let seen = self.clients.entry(client.clone()).or_default();
         let position = offset.or(seen.position);
         if log_start >= 0 {
-            // A leader may delete records and fail before its followers learn of it. The records
-            // then reappear.
+            // The log start offset may decrease after a deletion: the leader may fail before its
+            // followers learn of the deletion, and the records then reappear.
             if log_start < seen.log_start && self.deleted_below < seen.log_start {
                 let evidence = format!("{client} saw {} and then {log_start}", seen.log_start);
                 report.add(AnomalyKind::StartWentBack, PartitionName(key), evidence);
@@ -279,8 +280,8 @@ impl Partition {
         seen.end = seen.end.max(end);
     }
 
-    /// Updates the worst visibility lag. `floor` is the end of the acknowledged records when the
-    /// poll began.
+    /// Updates the worst visibility lag. `acknowledged_end` is the end of the acknowledged records
+    /// when the poll began.
     pub(super) fn record_lag(
         &self,
         high_watermark: i64,
@@ -391,3 +392,9 @@ fn check_consecutive_offsets(
         }
     }
 }
+// RENAME all said observation
+// RENAME all seen state
+// RENAME all there actual
+// RENAME all how observation
+// RENAME all is_forgotten lost_producer_state
+// RENAME all floor acknowledged_end

@@ -286,3 +286,5 @@ impl HistoryChecker {
         self.report
     }
 }
+// RENAME all promises guarantees
+// RENAME all open pending

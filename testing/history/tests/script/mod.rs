@@ -8,7 +8,6 @@ use history::{
     check,
 };
 
-/// A history builder.
 #[derive(Default)]
 pub(crate) struct HistoryBuilder {
     entries: Vec<Entry>,
@@ -275,3 +274,7 @@ pub(crate) fn send_and_read(s: &mut HistoryBuilder, count: u64) {
         .collect();
     s.final_read(0, &all);
 }
+// RENAME all promises guarantees
+// RENAME all what event
+// RENAME all shown expected
+// RENAME all script builder
