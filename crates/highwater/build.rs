@@ -14,15 +14,17 @@ fn main() {
     println!("cargo::rerun-if-env-changed=HIGHWATER_COMMIT");
     let version = env!("CARGO_PKG_VERSION");
     let given = env::var("HIGHWATER_COMMIT").ok();
-    match given.filter(|commit| !commit.is_empty()).or_else(head) {
+    match given
+        .filter(|commit| !commit.is_empty())
+        .or_else(head_commit)
+    {
         Some(commit) => println!("cargo::rustc-env=HIGHWATER_VERSION={version} ({commit})"),
         None => println!("cargo::rustc-env=HIGHWATER_VERSION={version}"),
     }
 }
 
 /// Returns the abbreviated commit that is checked out.
-// RENAME head head_commit
-fn head() -> Option<String> {
+fn head_commit() -> Option<String> {
     // If the sources were unpacked inside an unrelated repository, do not report its commit.
     if git(&["rev-parse", "--show-prefix"])? != CRATE_PATH {
         return None;

@@ -21,19 +21,16 @@ const JAVA_TARGETS: &str = "--workspace --test logs --test zookeeper_store -- --
 const MOUNT_TARGETS: &str = "--workspace --test mounts --test refused_starts -- --ignored";
 
 /// Runs the README's test command.
-// RENAME product run_product_tests
-pub(crate) fn product(steps: &mut Steps) {
+pub(crate) fn run_product_tests(steps: &mut Steps) {
     run(steps, "cargo test", "", &[]);
 }
 
-// RENAME tools run_tool_tests
-pub(crate) fn tools(steps: &mut Steps) {
+pub(crate) fn run_tool_tests(steps: &mut Steps) {
     run(steps, "tests of the tools", TOOL_TARGETS, &[]);
 }
 
 /// Runs the ignored tests, or reports them as skipped if this machine lacks what they need.
-// RENAME ignored run_ignored_tests
-pub(crate) fn ignored(steps: &mut Steps) {
+pub(crate) fn run_ignored_tests(steps: &mut Steps) {
     let name = "tests that need Java";
     let jars = build::debug(CONFORMANCE).and_then(|it| stdout_of(Command::new(it).arg("jars")));
     match jars {
@@ -72,7 +69,7 @@ fn run(steps: &mut Steps, name: &str, targets: &str, variables: &[(&str, &str)])
         tally = count_tests(result.as_ref().unwrap_or_else(|output| output));
         result.map(drop)
     });
-    steps.count(tally);
+    steps.add_tally(tally);
 }
 
 fn stdout_of(command: &mut Command) -> Result<String, Failure> {

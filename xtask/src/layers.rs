@@ -100,8 +100,8 @@ fn find_violations(metadata: &Value) -> Vec<String> {
                     "{from} imports {to}, which is not in a lower layer"
                 ));
             }
-            let wired = ENVIRONMENT_USERS.iter().find(|(name, _)| *name == to);
-            if wired.is_some_and(|(_, allowed)| !allowed.contains(&from.as_str())) {
+            let restriction = ENVIRONMENT_USERS.iter().find(|(name, _)| *name == to);
+            if restriction.is_some_and(|(_, allowed)| !allowed.contains(&from.as_str())) {
                 problems.push(format!(
                     "{from} imports {to}: only the crates that set up an environment may"
                 ));
@@ -143,17 +143,15 @@ mod tests {
             package("highwater-environment-os", &[]),
             package("highwater-attic", &[]),
         ];
-        let found = find_violations(&serde_json::json!({ "packages": packages }));
+        let violations = find_violations(&serde_json::json!({ "packages": packages }));
         let words = [
             "broker imports controller",
             "controller imports environment-os",
             "attic has no layer",
         ];
-        assert_eq!(found.len(), words.len(), "{found:?}");
-        for (problem, word) in found.iter().zip(words) {
+        assert_eq!(violations.len(), words.len(), "{violations:?}");
+        for (problem, word) in violations.iter().zip(words) {
             assert!(problem.starts_with(word), "{problem}");
         }
     }
 }
-// RENAME all wired restriction
-// RENAME all found violations

@@ -114,7 +114,7 @@ pub(crate) fn check() -> Result<(), String> {
 fn is_generated(path: &str) -> bool {
     codegen::GENERATED_DIRECTORIES
         .iter()
-        .any(|folder| path.starts_with(folder))
+        .any(|dir| path.starts_with(dir))
 }
 
 /// Returns whether the file is non-test code of a pure crate.
@@ -129,10 +129,10 @@ fn is_pure(path: &str) -> bool {
 }
 
 fn check_file(path: &str, text: &str) -> Vec<Violation> {
-    let problem = |rule, what: String| Violation {
+    let problem = |rule, description: String| Violation {
         path: path.to_owned(),
         rule,
-        message: what,
+        message: description,
     };
     let mut problems = Vec::new();
     if path.ends_with("Cargo.toml")
@@ -248,9 +248,8 @@ fn banned_name(line: &str) -> Option<&str> {
 
 /// Returns the name and line count of each function. Relies on rustfmt: a body ends at the first
 /// closing brace with the same indentation as the signature.
-// RENAME local found lengths
 fn function_lengths<'a>(code: &[&'a str]) -> Vec<(&'a str, usize)> {
-    let mut found = Vec::new();
+    let mut lengths = Vec::new();
     for (at, line) in code.iter().enumerate() {
         let indent = line.len() - line.trim_start().len();
         let declared = line.trim_start();
@@ -280,28 +279,28 @@ fn function_lengths<'a>(code: &[&'a str]) -> Vec<(&'a str, usize)> {
         // A single-line function or a declaration has no closing brace on a line of its own.
         let one_line = line.ends_with('}') || line.ends_with(';');
         if let (Some(length), false) = (length, one_line) {
-            found.push((name, length + 1));
+            lengths.push((name, length + 1));
         }
     }
-    found
+    lengths
 }
 
 /// Finds Markdown links to files that do not exist.
 fn broken_links(path: &str, text: &str) -> Vec<Violation> {
-    let folder = Path::new(path).parent().unwrap_or(Path::new(""));
+    let dir = Path::new(path).parent().unwrap_or(Path::new(""));
     let mut problems = Vec::new();
     for part in text.split("](").skip(1) {
         let Some(link) = part.split(')').next() else {
             continue;
         };
         let file = link.split('#').next().unwrap_or_default();
-        let outside = file.is_empty() || file.contains("://") || file.starts_with("mailto:");
-        if !outside && !root().join(folder).join(file).exists() {
-            let what = format!("links to {link}, which does not exist");
+        let is_external = file.is_empty() || file.contains("://") || file.starts_with("mailto:");
+        if !is_external && !root().join(dir).join(file).exists() {
+            let description = format!("links to {link}, which does not exist");
             problems.push(Violation {
                 path: path.to_owned(),
                 rule: "links",
-                message: what,
+                message: description,
             });
         }
     }
@@ -330,8 +329,8 @@ fn duplicate_decision_numbers<'a>(paths: impl Iterator<Item = &'a str>) -> Vec<V
 fn undocumented_dependencies() -> Result<Vec<Violation>, String> {
     let manifest =
         fs::read_to_string(root().join("Cargo.toml")).map_err(|error| error.to_string())?;
-    let folder = root().join("docs/decisions");
-    let records: String = fs::read_dir(&folder)
+    let dir = root().join("docs/decisions");
+    let records: String = fs::read_dir(&dir)
         .into_iter()
         .flatten()
         .flatten()
@@ -454,12 +453,15 @@ mod tests {
     }
 
     #[test]
-    // RENAME local found count_duplicates
     fn duplicate_decision_numbers_are_reported() {
-        let found = |paths: &[&str]| duplicate_decision_numbers(paths.iter().copied()).len();
+        let count_duplicates =
+            |paths: &[&str]| duplicate_decision_numbers(paths.iter().copied()).len();
         let (one, other) = ("docs/decisions/0001-a.md", "docs/decisions/0001-b.md");
-        assert_eq!(found(&[one, "docs/decisions/0002-b.md", "0001-c.md"]), 0);
-        assert_eq!(found(&[one, other]), 1);
+        assert_eq!(
+            count_duplicates(&[one, "docs/decisions/0002-b.md", "0001-c.md"]),
+            0
+        );
+        assert_eq!(count_duplicates(&[one, other]), 1);
     }
 
     #[test]
@@ -492,6 +494,3 @@ mod tests {
         assert_eq!(function_lengths(&code), [("b", 4)]);
     }
 }
-// RENAME all folder dir
-// RENAME all what description
-// RENAME all outside is_external

@@ -17,8 +17,7 @@ type Step = fn() -> Result<(), String>;
 const DECODER_MUTANTS: &str = "10000";
 
 /// Cargo arguments for the tests that run the broker under many thread interleavings.
-// RENAME SCHEDULES SCHEDULE_TEST_ARGS
-const SCHEDULES: [&str; 10] = [
+const SCHEDULE_TEST_ARGS: [&str; 10] = [
     "test",
     "--package",
     "highwater-broker",
@@ -31,8 +30,7 @@ const SCHEDULES: [&str; 10] = [
     "--nocapture",
 ];
 
-// RENAME LINTS CLIPPY_ARGS
-const LINTS: [&str; 8] = [
+const CLIPPY_ARGS: [&str; 8] = [
     "clippy",
     "--quiet",
     "--workspace",
@@ -70,10 +68,10 @@ fn simulate() -> Result<(), String> {
     if output.status.success() {
         return Ok(());
     }
-    let printed = [output.stdout, output.stderr].concat();
+    let text = [output.stdout, output.stderr].concat();
     Err(format!(
         "{}{}",
-        String::from_utf8_lossy(&printed),
+        String::from_utf8_lossy(&text),
         output.status
     ))
 }
@@ -85,8 +83,7 @@ fn soak() -> Result<(), String> {
 
 /// Runs the decoder tests with many corrupt inputs. Selects the whole workspace, as the other test
 /// steps do, because a single package would have different features and be rebuilt.
-// RENAME decode_mutants test_corrupt_messages
-fn decode_mutants() -> Result<(), String> {
+fn test_corrupt_messages() -> Result<(), String> {
     let arguments = ["test", "--workspace", "--locked", "--test", "hostile"];
     cargo_with(&arguments, &[("HIGHWATER_MUTANTS", DECODER_MUTANTS)]).map(drop)
 }
@@ -95,7 +92,7 @@ fn decode_mutants() -> Result<(), String> {
 /// names contain a word of `skip`.
 pub(crate) fn run(only: &[String], skip: &[String]) -> Result<(), String> {
     let matches = |name: &str, words: &[String]| words.iter().any(|word| name.contains(word));
-    let wanted = |name: &str| (only.is_empty() || matches(name, only)) && !matches(name, skip);
+    let is_selected = |name: &str| (only.is_empty() || matches(name, only)) && !matches(name, skip);
     let mut steps = Steps::default();
     let quick: [(&str, Step); 7] = [
         ("format", || {
@@ -110,43 +107,43 @@ pub(crate) fn run(only: &[String], skip: &[String]) -> Result<(), String> {
                 ..Default::default()
             })
         }),
-        ("docs/CONFIG.md is fresh", config_is_fresh),
-        ("docs/METRICS.md is fresh", metrics_are_fresh),
+        ("docs/CONFIG.md is fresh", check_config_page),
+        ("docs/METRICS.md is fresh", check_metrics_page),
     ];
     for (name, run) in quick {
-        if wanted(name) {
+        if is_selected(name) {
             steps.step(name, run);
         }
     }
-    if wanted("lints") {
-        steps.step("lints", || cargo(&LINTS).map(drop));
+    if is_selected("lints") {
+        steps.step("lints", || cargo(&CLIPPY_ARGS).map(drop));
     }
-    if wanted("cargo tests") {
-        cargo_tests::product(&mut steps);
+    if is_selected("cargo tests") {
+        cargo_tests::run_product_tests(&mut steps);
     }
-    if wanted("tool tests") {
-        cargo_tests::tools(&mut steps);
+    if is_selected("tool tests") {
+        cargo_tests::run_tool_tests(&mut steps);
     }
-    if wanted("ignored tests") {
-        cargo_tests::ignored(&mut steps);
+    if is_selected("ignored tests") {
+        cargo_tests::run_ignored_tests(&mut steps);
     }
-    if wanted("mutants") {
-        steps.step("decoder mutants", decode_mutants);
+    if is_selected("mutants") {
+        steps.step("decoder mutants", test_corrupt_messages);
     }
-    if wanted("schedules") {
+    if is_selected("schedules") {
         run_schedule_tests(&mut steps);
     }
-    if wanted("simulation") {
+    if is_selected("simulation") {
         steps.step("simulation", simulate);
     }
     for suite in ["manual", "procedures", "budgets", "smoke"] {
-        if wanted(suite) {
+        if is_selected(suite) {
             let mut counted = Tally::default();
             steps.step(suite, || run_suite(suite, &mut counted));
-            steps.count(counted);
+            steps.add_tally(counted);
         }
     }
-    if wanted("soak") {
+    if is_selected("soak") {
         steps.step("soak", soak);
     }
     steps.result()
@@ -188,20 +185,18 @@ pub(crate) fn fix() -> Result<(), String> {
     cargo(&["fmt", "--all"]).map(drop)
 }
 
-// RENAME config_is_fresh check_config_page
-fn config_is_fresh() -> Result<(), String> {
-    let written = fs::read_to_string(root().join("docs/CONFIG.md")).unwrap_or_default();
-    if written == settings::markdown() {
+fn check_config_page() -> Result<(), String> {
+    let committed = fs::read_to_string(root().join("docs/CONFIG.md")).unwrap_or_default();
+    if committed == settings::markdown() {
         Ok(())
     } else {
         Err("it differs from the table in crates/base/settings: run `cargo xtask fix`".to_owned())
     }
 }
 
-// RENAME metrics_are_fresh check_metrics_page
-fn metrics_are_fresh() -> Result<(), String> {
-    let written = fs::read_to_string(root().join("docs/METRICS.md")).unwrap_or_default();
-    if written == metrics::markdown() {
+fn check_metrics_page() -> Result<(), String> {
+    let committed = fs::read_to_string(root().join("docs/METRICS.md")).unwrap_or_default();
+    if committed == metrics::markdown() {
         Ok(())
     } else {
         Err("it differs from the table in crates/base/metrics: run `cargo xtask fix`".to_owned())
@@ -212,15 +207,15 @@ fn metrics_are_fresh() -> Result<(), String> {
 fn run_schedule_tests(steps: &mut Steps) {
     let mut orders = String::new();
     steps.step("schedules", || {
-        orders = summarize_schedules(&cargo(&SCHEDULES)?);
+        orders = summarize_schedules(&cargo(&SCHEDULE_TEST_ARGS)?);
         Ok(())
     });
     println!("    {orders}");
 }
 
 /// Sums the `800 orders: …` lines, one per scenario.
-fn summarize_schedules(printed: &str) -> String {
-    let orders = printed.lines().filter_map(|line| {
+fn summarize_schedules(text: &str) -> String {
+    let orders = text.lines().filter_map(|line| {
         let (before, _) = line.split_once(" orders: ")?;
         before.rsplit(' ').next()?.parse::<usize>().ok()
     });
@@ -238,13 +233,10 @@ mod tests {
 
     #[test]
     fn schedule_counts_are_summed_over_scenarios() {
-        let printed = "test a ... 800 orders: a reader\nok\n20 orders: a topic\n";
+        let text = "test a ... 800 orders: a reader\nok\n20 orders: a topic\n";
         assert_eq!(
-            summarize_schedules(printed),
+            summarize_schedules(text),
             "820 thread interleavings in 2 scenarios"
         );
     }
 }
-// RENAME all wanted is_selected
-// RENAME all written committed
-// RENAME all printed text

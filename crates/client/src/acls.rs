@@ -6,7 +6,7 @@ use protocol::messages::create_acls::{AclCreation, CreateAclsRequest};
 use protocol::messages::delete_acls::{DeleteAclsFilter, DeleteAclsRequest};
 use protocol::messages::describe_acls::DescribeAclsRequest;
 
-use crate::admin::{check_error_code, empty_response};
+use crate::admin::{check_error_code, empty_response_error};
 use crate::{ClientError, Cluster};
 
 /// The `ANY` wildcard in ACL filters.
@@ -85,7 +85,7 @@ impl Cluster {
         };
         let response = self.with_retries(|cluster| cluster.call_any(&request, i16::MAX))?;
         if response.filter_results.len() != entries.len() {
-            return Err(empty_response("DeleteAcls"));
+            return Err(empty_response_error("DeleteAcls"));
         }
         let mut deleted = 0;
         for result in &response.filter_results {

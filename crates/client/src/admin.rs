@@ -98,10 +98,10 @@ impl Cluster {
                     let context = format!("topic {}", topic.name.as_deref().unwrap_or_default());
                     let code = topic.error_code;
                     let unknown = code == ErrorCode::UnknownTopicOrPartition.code();
-                    let refused = ClientError::rejected(context, code, None);
+                    let error = ClientError::rejected(context, code, None);
                     match unknown {
-                        true => Ok(Err(refused)),
-                        false => Err(refused),
+                        true => Ok(Err(error)),
+                        false => Err(error),
                     }
                 }
                 None => Ok(Ok(response)),
@@ -132,7 +132,7 @@ impl Cluster {
         let result = response
             .topics
             .first()
-            .ok_or_else(|| empty_response("CreateTopics"))?;
+            .ok_or_else(|| empty_response_error("CreateTopics"))?;
         check_error_code(
             format!("creating topic {}", topic.name),
             result.error_code,
@@ -157,7 +157,7 @@ impl Cluster {
         let result = response
             .responses
             .first()
-            .ok_or_else(|| empty_response("DeleteTopics"))?;
+            .ok_or_else(|| empty_response_error("DeleteTopics"))?;
         check_error_code(
             format!("deleting topic {name}"),
             result.error_code,
@@ -189,7 +189,7 @@ impl Cluster {
         let result = response
             .results
             .first()
-            .ok_or_else(|| empty_response("CreatePartitions"))?;
+            .ok_or_else(|| empty_response_error("CreatePartitions"))?;
         let context = format!("adding partitions to topic {name}");
         check_error_code(context, result.error_code, result.error_message.as_deref())
     }
@@ -207,13 +207,13 @@ impl Cluster {
             OffsetSpec::Latest => self.list_offsets(topic, partitions, -1),
             OffsetSpec::AtTime(time) => {
                 let mut found = self.list_offsets(topic, partitions, time)?;
-                let later: Vec<i32> = found
+                let unmatched: Vec<i32> = found
                     .iter()
                     .filter(|(_, offset)| **offset < 0)
                     .map(|(&index, _)| index)
                     .collect();
-                if !later.is_empty() {
-                    found.extend(self.list_offsets(topic, &later, -1)?);
+                if !unmatched.is_empty() {
+                    found.extend(self.list_offsets(topic, &unmatched, -1)?);
                 }
                 Ok(found)
             }
@@ -243,7 +243,7 @@ impl Cluster {
                     .or_default()
                     .push(partition);
             }
-            let mut found = BTreeMap::new();
+            let mut offsets = BTreeMap::new();
             for (leader, partitions) in by_leader {
                 if leader < 0 {
                     cluster.refresh(topic)?;
@@ -258,10 +258,10 @@ impl Cluster {
                         let context = format!("offsets of {topic}-{}", result.partition_index);
                         return Err(ClientError::rejected(context, result.error_code, None));
                     }
-                    found.insert(result.partition_index, result.offset);
+                    offsets.insert(result.partition_index, result.offset);
                 }
             }
-            Ok(found)
+            Ok(offsets)
         })
     }
 
@@ -327,13 +327,9 @@ pub(crate) fn check_error_code(
 }
 
 /// Returns the error for a response that lacks the expected result.
-// RENAME empty_response empty_response_error
-pub(crate) fn empty_response(context: &str) -> ClientError {
+pub(crate) fn empty_response_error(context: &str) -> ClientError {
     ClientError::Protocol {
         context: context.to_owned(),
         reason: "the answer is empty".to_owned(),
     }
 }
-// RENAME all refused error
-// RENAME all found offsets
-// RENAME all later unmatched

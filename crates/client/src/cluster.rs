@@ -110,12 +110,12 @@ impl Cluster {
     /// unresponsive address cannot use all of it.
     fn bootstrap(&mut self) -> Result<(), ClientError> {
         let addresses = self.options.bootstrap.clone();
-        let named = addresses.split(',').map(str::trim);
-        let named: Vec<&str> = named.filter(|address| !address.is_empty()).collect();
-        let share = u32::try_from(named.len()).unwrap_or(u32::MAX).max(1);
+        let candidates = addresses.split(',').map(str::trim);
+        let candidates: Vec<&str> = candidates.filter(|address| !address.is_empty()).collect();
+        let share = u32::try_from(candidates.len()).unwrap_or(u32::MAX).max(1);
         let limit = self.options.timeout / share;
         let mut reason = "no bootstrap address specified".to_owned();
-        for address in named {
+        for address in candidates {
             let Some((host, port)) = split_address(address) else {
                 reason = format!("{address} is not HOST:PORT");
                 continue;
@@ -133,7 +133,7 @@ impl Cluster {
                 }
                 // The other brokers would reject the same credentials.
                 Err(error @ ClientError::AuthenticationFailed { .. }) => return Err(error),
-                Err(ClientError::Disconnected { reason: why, .. }) => reason = why,
+                Err(ClientError::Disconnected { reason: cause, .. }) => reason = cause,
                 Err(error) => reason = error.to_string(),
             }
         }
@@ -145,13 +145,13 @@ impl Cluster {
             self.brokers.clear();
         }
         for broker in &response.brokers {
-            let known = Broker {
+            let entry = Broker {
                 id: broker.node_id,
                 host: broker.host.to_string(),
                 port: u16::try_from(broker.port).unwrap_or(0),
                 rack: broker.rack.as_ref().map(ToString::to_string),
             };
-            self.brokers.insert(known.id, known);
+            self.brokers.insert(entry.id, entry);
         }
         let brokers = &self.brokers;
         self.connections.retain(|id, connection| {
@@ -251,17 +251,17 @@ impl Cluster {
         mut action: impl FnMut(&mut Self) -> Result<T, ClientError>,
     ) -> Result<T, ClientError> {
         let deadline = Instant::now() + self.options.timeout;
-        let mut pause = Duration::from_millis(20);
+        let mut backoff = Duration::from_millis(20);
         loop {
             match action(self) {
-                Err(error) if error.is_retriable() && Instant::now() + pause < deadline => {
+                Err(error) if error.is_retriable() && Instant::now() + backoff < deadline => {
                     if matches!(error, ClientError::Disconnected { .. }) {
                         // Broker addresses may have changed. If the refresh fails, retry with the
                         // cached ones.
                         let _ = self.bootstrap();
                     }
-                    thread::sleep(pause);
-                    pause = (pause * 2).min(Duration::from_millis(500));
+                    thread::sleep(backoff);
+                    backoff = (backoff * 2).min(Duration::from_millis(500));
                 }
                 other => return other,
             }
@@ -299,11 +299,10 @@ impl Cluster {
         self.await_topic(topic, AutoCreate::Yes)
     }
 
-    // RENAME local found partition_count
     fn await_topic(&mut self, topic: &str, create: AutoCreate) -> Result<usize, ClientError> {
         let names = [topic.to_owned()];
         let context = || format!("topic {topic}");
-        let found = self.with_retries(|cluster| {
+        let partition_count = self.with_retries(|cluster| {
             let response = cluster.metadata(Some(&names), create)?;
             let result = response.topics.first();
             let unknown = ErrorCode::UnknownTopicOrPartition.code();
@@ -316,7 +315,7 @@ impl Cluster {
             }
         })?;
         let unknown = ErrorCode::UnknownTopicOrPartition.code();
-        found.ok_or_else(|| ClientError::rejected(context(), unknown, None))
+        partition_count.ok_or_else(|| ClientError::rejected(context(), unknown, None))
     }
 
     /// Refreshes the partition leaders of a topic. Falls back to the bootstrap addresses if no
@@ -350,7 +349,6 @@ impl Cluster {
         self.find_coordinator(1, id)
     }
 
-    // RENAME local found coordinator
     fn find_coordinator(&mut self, key_type: i8, key: &str) -> Result<i32, ClientError> {
         let request = FindCoordinatorRequest {
             key_type,
@@ -359,24 +357,28 @@ impl Cluster {
         };
         self.with_retries(|cluster| {
             let response = cluster.call_any(&request, i16::MAX)?;
-            let Some(found) = response.coordinators.first() else {
+            let Some(coordinator) = response.coordinators.first() else {
                 return Err(ClientError::Protocol {
                     context: "FindCoordinator".to_owned(),
                     reason: "the response contains no coordinator".to_owned(),
                 });
             };
-            if found.error_code != 0 {
-                let message = found.error_message.as_deref();
+            if coordinator.error_code != 0 {
+                let message = coordinator.error_message.as_deref();
                 let context = match key_type {
                     0 => format!("group {key}"),
                     _ => format!("transactional id {key}"),
                 };
-                return Err(ClientError::rejected(context, found.error_code, message));
+                return Err(ClientError::rejected(
+                    context,
+                    coordinator.error_code,
+                    message,
+                ));
             }
-            if !cluster.brokers.contains_key(&found.node_id) {
+            if !cluster.brokers.contains_key(&coordinator.node_id) {
                 cluster.metadata(Some(&[]), AutoCreate::No)?;
             }
-            Ok(found.node_id)
+            Ok(coordinator.node_id)
         })
     }
 }
@@ -389,7 +391,3 @@ fn split_address(address: &str) -> Option<(&str, u16)> {
         .unwrap_or(host);
     Some((bare, port.parse().ok()?))
 }
-// RENAME all named candidates
-// RENAME all why cause
-// RENAME all known entry
-// RENAME all pause backoff

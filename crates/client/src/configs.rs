@@ -9,7 +9,7 @@ use protocol::messages::incremental_alter_configs::{
     AlterConfigsResource, AlterableConfig, IncrementalAlterConfigsRequest,
 };
 
-use crate::admin::{check_error_code, empty_response};
+use crate::admin::{check_error_code, empty_response_error};
 use crate::{ChangeMode, ClientError, Cluster};
 
 /// The resource that a config belongs to.
@@ -88,19 +88,14 @@ impl Cluster {
             Resource::Broker(id) => cluster.call(*id, &request, i16::MAX),
             Resource::Topic(_) | Resource::AllBrokers => cluster.call_any(&request, i16::MAX),
         })?;
-        let reported = response
+        let result = response
             .results
             .into_iter()
             .next()
-            .ok_or_else(|| empty_response("DescribeConfigs"))?;
+            .ok_or_else(|| empty_response_error("DescribeConfigs"))?;
         let context = format!("settings of {}", resource.label());
-        check_error_code(
-            context,
-            reported.error_code,
-            reported.error_message.as_deref(),
-        )?;
-        let mut entries: Vec<ConfigEntry> =
-            reported.configs.into_iter().map(config_entry).collect();
+        check_error_code(context, result.error_code, result.error_message.as_deref())?;
+        let mut entries: Vec<ConfigEntry> = result.configs.into_iter().map(config_entry).collect();
         entries.sort_by(|a, b| a.name.cmp(&b.name));
         Ok(entries)
     }
@@ -125,19 +120,15 @@ impl Cluster {
         }
         let response = self.with_retries(|cluster| cluster.call_any(&request, i16::MAX))?;
         let mut values = BTreeMap::new();
-        for reported in response.results {
-            let context = format!("settings of topic {}", reported.resource_name);
-            check_error_code(
-                context,
-                reported.error_code,
-                reported.error_message.as_deref(),
-            )?;
-            let value = reported
+        for result in response.results {
+            let context = format!("settings of topic {}", result.resource_name);
+            check_error_code(context, result.error_code, result.error_message.as_deref())?;
+            let value = result
                 .configs
                 .iter()
                 .find(|config| config.name.as_str() == key);
             if let Some(value) = value.and_then(|config| config.value.as_ref()) {
-                values.insert(reported.resource_name.to_string(), value.to_string());
+                values.insert(result.resource_name.to_string(), value.to_string());
             }
         }
         Ok(values)
@@ -181,24 +172,20 @@ impl Cluster {
             Resource::Broker(id) => cluster.call(*id, &request, i16::MAX),
             Resource::Topic(_) | Resource::AllBrokers => cluster.call_any(&request, i16::MAX),
         })?;
-        let reported = response
+        let result = response
             .responses
             .first()
-            .ok_or_else(|| empty_response("IncrementalAlterConfigs"))?;
+            .ok_or_else(|| empty_response_error("IncrementalAlterConfigs"))?;
         let context = format!("changing settings of {}", resource.label());
-        check_error_code(
-            context,
-            reported.error_code,
-            reported.error_message.as_deref(),
-        )
+        check_error_code(context, result.error_code, result.error_message.as_deref())
     }
 }
 
-fn config_entry(reported: DescribeConfigsResourceResult) -> ConfigEntry {
+fn config_entry(result: DescribeConfigsResourceResult) -> ConfigEntry {
     ConfigEntry {
-        name: reported.name.to_string(),
-        value: reported.value.as_ref().map(ToString::to_string),
-        source: match reported.config_source {
+        name: result.name.to_string(),
+        value: result.value.as_ref().map(ToString::to_string),
+        source: match result.config_source {
             1 => "topic",
             2 => "broker (live)",
             3 => "all brokers (live)",
@@ -206,9 +193,8 @@ fn config_entry(reported: DescribeConfigsResourceResult) -> ConfigEntry {
             5 => "default",
             _ => "other",
         },
-        read_only: reported.read_only,
-        sensitive: reported.is_sensitive,
-        documentation: reported.documentation.as_ref().map(ToString::to_string),
+        read_only: result.read_only,
+        sensitive: result.is_sensitive,
+        documentation: result.documentation.as_ref().map(ToString::to_string),
     }
 }
-// RENAME all reported result

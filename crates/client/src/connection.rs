@@ -52,7 +52,7 @@ impl Connection {
             address: address.clone(),
             reason: describe_io_error(&error),
         };
-        let mut last = io::Error::new(io::ErrorKind::NotFound, "the name has no address");
+        let mut last_error = io::Error::new(io::ErrorKind::NotFound, "the name has no address");
         let mut stream = None;
         for candidate in (host, port).to_socket_addrs().map_err(fail)? {
             match TcpStream::connect_timeout(&candidate, timeout.min(Duration::from_secs(10))) {
@@ -60,11 +60,11 @@ impl Connection {
                     stream = Some(open);
                     break;
                 }
-                Err(error) => last = error,
+                Err(error) => last_error = error,
             }
         }
         let Some(stream) = stream else {
-            return Err(fail(last));
+            return Err(fail(last_error));
         };
         stream.set_nodelay(true).map_err(fail)?;
         stream.set_write_timeout(Some(timeout)).map_err(fail)?;
@@ -79,8 +79,8 @@ impl Connection {
             correlation_id: 0,
             in_flight: VecDeque::new(),
         };
-        let agreed = connection.negotiate_versions();
-        agreed.map_err(|error| match error {
+        let negotiated = connection.negotiate_versions();
+        negotiated.map_err(|error| match error {
             // A TLS listener closes a plaintext connection without sending an error.
             ClientError::Disconnected { address, reason } if options.encryption.is_none() => {
                 let reason = format!(
@@ -99,15 +99,15 @@ impl Connection {
 
     fn authenticate(&mut self, credentials: &Credentials) -> Result<(), ClientError> {
         let address = self.address.clone();
-        let refused = |reason: String| ClientError::AuthenticationFailed {
+        let auth_error = |reason: String| ClientError::AuthenticationFailed {
             address: address.clone(),
             user: credentials.user.clone(),
             reason,
         };
         let mut random = [0; 18];
         getrandom::fill(&mut random)
-            .map_err(|error| refused(format!("cannot generate a nonce: {error}")))?;
-        let mut attempt = SaslClient::new(credentials, authentication::nonce(&random));
+            .map_err(|error| auth_error(format!("cannot generate a nonce: {error}")))?;
+        let mut sasl_client = SaslClient::new(credentials, authentication::nonce(&random));
         let handshake = SaslHandshakeRequest {
             mechanism: credentials.mechanism.name().into(),
         };
@@ -118,7 +118,7 @@ impl Connection {
                 .iter()
                 .map(|name| name.as_str())
                 .collect();
-            return Err(refused(match names.is_empty() {
+            return Err(auth_error(match names.is_empty() {
                 true => "the listener has no SASL. Set security.protocol without it".to_owned(),
                 false => format!(
                     "the listener has {}. Set sasl.mechanism to one of them",
@@ -126,7 +126,7 @@ impl Connection {
                 ),
             }));
         }
-        let mut message = attempt.initial_response();
+        let mut message = sasl_client.initial_response();
         loop {
             let request = SaslAuthenticateRequest {
                 auth_bytes: message.into(),
@@ -134,12 +134,12 @@ impl Connection {
             let response = self.call(&request, 2)?;
             if response.error_code != 0 {
                 let reported = response.error_message.unwrap_or_default();
-                return Err(refused(reported.as_str().to_owned()));
+                return Err(auth_error(reported.as_str().to_owned()));
             }
-            match attempt.evaluate_challenge(&response.auth_bytes) {
+            match sasl_client.evaluate_challenge(&response.auth_bytes) {
                 Ok(Some(next)) => message = next,
                 Ok(None) => return Ok(()),
-                Err(failed) => return Err(refused(failed.0)),
+                Err(failed) => return Err(auth_error(failed.0)),
             }
         }
     }
@@ -196,12 +196,15 @@ impl Connection {
         request: &R,
         max_version: i16,
     ) -> Result<(), ClientError> {
-        let ours = R::KEY.versions();
-        let Some(theirs) = self.versions.get(&R::KEY.code()) else {
+        let client_versions = R::KEY.versions();
+        let Some(broker_versions) = self.versions.get(&R::KEY.code()) else {
             return Err(self.unsupported(R::KEY));
         };
-        let version = ours.highest.min(*theirs.end()).min(max_version);
-        if version < *theirs.start() || version < ours.lowest {
+        let version = client_versions
+            .highest
+            .min(*broker_versions.end())
+            .min(max_version);
+        if version < *broker_versions.start() || version < client_versions.lowest {
             return Err(self.unsupported(R::KEY));
         }
         self.send_with_version(request, version)
@@ -261,15 +264,15 @@ impl Connection {
     }
 
     fn receive_within<R: Request>(&mut self, limit: Duration) -> Result<R::Response, ClientError> {
-        let Some(waiting) = self.in_flight.pop_front() else {
+        let Some(pending) = self.in_flight.pop_front() else {
             panic!("no request is in flight");
         };
         assert_eq!(
-            waiting.api,
+            pending.api,
             R::KEY,
             "responses must be read in request order"
         );
-        let context = waiting.api.name();
+        let context = pending.api.name();
         self.stream
             .set_read_timeout(limit)
             .map_err(|error| self.disconnected(&error))?;
@@ -280,20 +283,20 @@ impl Connection {
             },
             _ => self.disconnected(&error),
         })?;
-        let wrong = |reason: String| ClientError::Protocol {
+        let protocol_error = |reason: String| ClientError::Protocol {
             context: context.to_owned(),
             reason,
         };
-        let version = match is_version_zero_response(waiting.api, &frame) {
+        let version = match is_version_zero_response(pending.api, &frame) {
             true => 0,
-            false => waiting.version,
+            false => pending.version,
         };
-        let (correlation_id, response) =
-            decode_response::<R>(version, frame).map_err(|error| wrong(error.to_string()))?;
-        if correlation_id != waiting.correlation_id {
-            return Err(wrong(format!(
+        let (correlation_id, response) = decode_response::<R>(version, frame)
+            .map_err(|error| protocol_error(error.to_string()))?;
+        if correlation_id != pending.correlation_id {
+            return Err(protocol_error(format!(
                 "the answer has the number {correlation_id} instead of {}",
-                waiting.correlation_id
+                pending.correlation_id
             )));
         }
         Ok(response)
@@ -330,10 +333,10 @@ impl Connection {
             )));
         }
         let mut frame = Vec::new();
-        let got = Read::by_ref(&mut self.stream)
+        let bytes_read = Read::by_ref(&mut self.stream)
             .take(length as u64)
             .read_to_end(&mut frame)?;
-        if got < length {
+        if bytes_read < length {
             return Err(io::ErrorKind::UnexpectedEof.into());
         }
         Ok(frame.into())
@@ -399,12 +402,3 @@ mod tests {
         assert_eq!(u32::from_be_bytes(*size) as usize, rest.len());
     }
 }
-// RENAME all refused auth_error
-// RENAME all attempt sasl_client
-// RENAME all agreed negotiated
-// RENAME all ours client_versions
-// RENAME all theirs broker_versions
-// RENAME all waiting pending
-// RENAME all wrong protocol_error
-// RENAME all got bytes_read
-// RENAME all last last_error

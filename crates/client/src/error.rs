@@ -185,8 +185,8 @@ mod tests {
 
     #[test]
     fn unknown_topic_is_a_rejection_with_a_clear_message() {
-        let kafkas = "This server does not host this topic-partition.";
-        for message in [None, Some(kafkas)] {
+        let kafka_message = "This server does not host this topic-partition.";
+        for message in [None, Some(kafka_message)] {
             let code = ErrorCode::UnknownTopicOrPartition;
             let error = ClientError::rejected("deleting topic a", code.code(), message);
             assert!(error.is_rejection());
@@ -195,9 +195,7 @@ mod tests {
                 format!("deleting topic a: there is no such topic ({})", code.name())
             );
         }
-        let moving = ErrorCode::NotLeaderOrFollower.code();
-        assert!(!ClientError::rejected("reading a-0", moving, None).is_rejection());
+        let not_leader = ErrorCode::NotLeaderOrFollower.code();
+        assert!(!ClientError::rejected("reading a-0", not_leader, None).is_rejection());
     }
 }
-// RENAME all kafkas kafka_message
-// RENAME all moving not_leader

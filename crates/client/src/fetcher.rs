@@ -89,10 +89,10 @@ impl Fetcher {
         let by_leader = self.partitions_by_leader(cluster)?;
         for (&leader, partitions) in &by_leader {
             let request = self.request(partitions, wait);
-            let posted = cluster
+            let sent = cluster
                 .connection(leader)
-                .and_then(|open| open.send(&request, FETCH_VERSION));
-            if let Err(error) = posted {
+                .and_then(|connection| connection.send(&request, FETCH_VERSION));
+            if let Err(error) = sent {
                 for &leader in by_leader.keys() {
                     cluster.drop_connection(leader);
                 }
@@ -104,7 +104,7 @@ impl Fetcher {
         for &leader in by_leader.keys() {
             let response = cluster
                 .connection(leader)
-                .and_then(|open| open.receive::<FetchRequest>());
+                .and_then(|connection| connection.receive::<FetchRequest>());
             let outcome = response.and_then(|response| {
                 if response.error_code != 0 {
                     return Err(ClientError::rejected("Fetch", response.error_code, None));
@@ -208,7 +208,7 @@ impl Fetcher {
                 return Err(ClientError::rejected(context(), result.error_code, None));
             }
         }
-        let broken = |reason: String| ClientError::Protocol {
+        let protocol_error = |reason: String| ClientError::Protocol {
             context: context(),
             reason,
         };
@@ -221,17 +221,17 @@ impl Fetcher {
             .map(protocol::Records::into_bytes)
             .transpose();
         let bytes = bytes
-            .map_err(|error| broken(error.to_string()))?
+            .map_err(|error| protocol_error(error.to_string()))?
             .unwrap_or_default();
         for batch in Batch::split_stored(bytes) {
-            let batch = batch.map_err(|error| broken(error.to_string()))?;
+            let batch = batch.map_err(|error| protocol_error(error.to_string()))?;
             batch
                 .verify_crc()
-                .map_err(|error| broken(error.to_string()))?;
+                .map_err(|error| protocol_error(error.to_string()))?;
             if !batch.header().is_control() {
                 let records = batch.records(DECOMPRESSED_BYTES_MAX);
-                for record in records.map_err(|error| broken(error.to_string()))? {
-                    let record = record.map_err(|error| broken(error.to_string()))?;
+                for record in records.map_err(|error| protocol_error(error.to_string()))? {
+                    let record = record.map_err(|error| protocol_error(error.to_string()))?;
                     if record.offset.0 >= position.next {
                         fetched.push(FetchedRecord { partition, record });
                     }
@@ -242,6 +242,3 @@ impl Fetcher {
         Ok(())
     }
 }
-// RENAME all posted sent
-// RENAME all broken protocol_error
-// RENAME all open connection

@@ -100,8 +100,8 @@ impl Membership {
         self.check_error("joining", joined.error_code)?;
         self.member_id = joined.member_id.to_string();
         self.generation = joined.generation_id;
-        let leads = joined.leader == joined.member_id.as_str();
-        let assignments = match leads && !joined.skip_assignment {
+        let is_leader = joined.leader == joined.member_id.as_str();
+        let assignments = match is_leader && !joined.skip_assignment {
             true => self.assign(cluster, &joined)?,
             false => Vec::new(),
         };
@@ -182,7 +182,10 @@ impl Membership {
         for (topic, mut members) in by_topic {
             members.sort_unstable();
             let partitions = cluster.find_topic(&topic).unwrap_or(0);
-            for (member, range) in members.iter().zip(ranges(partitions, members.len())) {
+            for (member, range) in members
+                .iter()
+                .zip(assignment_ranges(partitions, members.len()))
+            {
                 if range.is_empty() {
                     continue;
                 }
@@ -212,11 +215,11 @@ impl Membership {
             return Ok(Vec::new());
         }
         let assigned: ConsumerProtocolAssignment = decode(assignment)?;
-        let own = assigned
+        let topic_assignments = assigned
             .assigned_partitions
             .iter()
             .filter(|part| part.topic == self.topic.as_str());
-        Ok(own
+        Ok(topic_assignments
             .flat_map(|part| part.partitions.iter().copied())
             .collect())
     }
@@ -234,7 +237,7 @@ impl Membership {
             ..Default::default()
         };
         let response = cluster.call(self.coordinator, &request, i16::MAX);
-        self.still_member(response.map(|response| response.error_code), "heartbeat")
+        self.check_membership(response.map(|response| response.error_code), "heartbeat")
     }
 
     /// Commits the given offsets. Returns `false` if this member must rejoin the group.
@@ -259,11 +262,10 @@ impl Membership {
                 .find(|&code| code != 0)
                 .unwrap_or(0)
         });
-        self.still_member(code, "committing offsets")
+        self.check_membership(code, "committing offsets")
     }
 
-    // RENAME still_member check_membership
-    fn still_member(
+    fn check_membership(
         &mut self,
         code: Result<i16, ClientError>,
         context: &str,
@@ -303,11 +305,13 @@ fn is_rebalance(code: ErrorCode) -> bool {
 
 /// Splits `partitions` into one range per member. The first ranges are one longer if the division
 /// has a remainder.
-// RENAME ranges assignment_ranges
-fn ranges(partitions: usize, members: usize) -> impl Iterator<Item = std::ops::Range<usize>> {
-    let (each, more) = (partitions / members.max(1), partitions % members.max(1));
+fn assignment_ranges(
+    partitions: usize,
+    members: usize,
+) -> impl Iterator<Item = std::ops::Range<usize>> {
+    let (per_member, remainder) = (partitions / members.max(1), partitions % members.max(1));
     (0..members).scan(0, move |start, index| {
-        let end = *start + each + usize::from(index < more);
+        let end = *start + per_member + usize::from(index < remainder);
         Some(std::mem::replace(start, end)..end)
     })
 }
@@ -370,9 +374,11 @@ mod tests {
     fn ranges_cover_all_partitions_once() {
         for partitions in 0..20 {
             for members in 1..7 {
-                let all: Vec<usize> = ranges(partitions, members).flatten().collect();
+                let all: Vec<usize> = assignment_ranges(partitions, members).flatten().collect();
                 assert_eq!(all, (0..partitions).collect::<Vec<_>>());
-                let lengths: Vec<usize> = ranges(partitions, members).map(|r| r.len()).collect();
+                let lengths: Vec<usize> = assignment_ranges(partitions, members)
+                    .map(|r| r.len())
+                    .collect();
                 assert!(
                     lengths.is_sorted_by(|a, b| a >= b) && lengths[0] - lengths[members - 1] <= 1
                 );
@@ -380,7 +386,3 @@ mod tests {
         }
     }
 }
-// RENAME all leads is_leader
-// RENAME all own topic_assignments
-// RENAME all each per_member
-// RENAME all more remainder

@@ -9,7 +9,7 @@ use protocol::messages::list_groups::ListGroupsRequest;
 use protocol::messages::offset_fetch::{OffsetFetchRequest, OffsetFetchRequestGroup};
 use protocol::records::consumer::ConsumerProtocolAssignment;
 
-use crate::admin::{check_error_code, empty_response};
+use crate::admin::{check_error_code, empty_response_error};
 use crate::group::{COMMIT_VERSION, commit_request, decode};
 use crate::{ClientError, Cluster, OffsetSpec};
 
@@ -93,7 +93,7 @@ impl Cluster {
                 .groups
                 .into_iter()
                 .next()
-                .ok_or_else(|| empty_response("DescribeGroups"))?;
+                .ok_or_else(|| empty_response_error("DescribeGroups"))?;
             check_error_code(
                 format!("group {group}"),
                 result.error_code,
@@ -168,7 +168,7 @@ impl Cluster {
                 .groups
                 .into_iter()
                 .next()
-                .ok_or_else(|| empty_response("OffsetFetch"))?;
+                .ok_or_else(|| empty_response_error("OffsetFetch"))?;
             check_error_code(format!("offsets of group {group}"), result.error_code, None)?;
             Ok(result)
         })?;
@@ -217,7 +217,7 @@ impl Cluster {
             let result = response
                 .results
                 .first()
-                .ok_or_else(|| empty_response("DeleteGroups"))?;
+                .ok_or_else(|| empty_response_error("DeleteGroups"))?;
             check_error_code(format!("deleting group {group}"), result.error_code, None)
         })
     }

@@ -73,18 +73,18 @@ impl PartitionHealth<'_> {
             .iter()
             .chain(&self.partition.eligible)
             .collect();
-        let leads = !self.is_offline();
+        let has_leader = !self.is_offline();
         FailureTolerance {
             writes: in_sync
                 .checked_sub(self.effective_min_in_sync())
-                .filter(|_| leads),
+                .filter(|_| has_leader),
             reads: complete
                 .iter()
                 .copied()
                 .filter(is_up)
                 .count()
                 .checked_sub(1)
-                .filter(|_| leads),
+                .filter(|_| has_leader),
             acknowledged: complete.len().saturating_sub(1),
         }
     }
@@ -92,9 +92,9 @@ impl PartitionHealth<'_> {
 
 impl FailureTolerance {
     /// Returns the minimum over all partitions, or `None` if there are none.
-    pub fn minimum(each: impl IntoIterator<Item = Self>) -> Option<Self> {
+    pub fn minimum(tolerances: impl IntoIterator<Item = Self>) -> Option<Self> {
         // `None` orders before every `Some`, so it is the minimum.
-        each.into_iter().reduce(|a, b| Self {
+        tolerances.into_iter().reduce(|a, b| Self {
             writes: a.writes.min(b.writes),
             reads: a.reads.min(b.reads),
             acknowledged: a.acknowledged.min(b.acknowledged),
@@ -102,16 +102,15 @@ impl FailureTolerance {
     }
 
     /// Formats the numbers as one line.
-    // RENAME local of format_count
     pub fn summary(self) -> String {
-        let of = |count: Option<usize>| match count {
+        let format_count = |count: Option<usize>| match count {
             None => "unavailable".to_owned(),
             Some(count) => count.to_string(),
         };
         format!(
             "Broker failures tolerated: writes {}, reads {}, data {}",
-            of(self.writes),
-            of(self.reads),
+            format_count(self.writes),
+            format_count(self.reads),
             self.acknowledged
         )
     }
@@ -140,8 +139,7 @@ mod tests {
         }
     }
 
-    // RENAME survives tolerated_failures
-    fn survives(partition: &PartitionState) -> (Option<usize>, Option<usize>, usize) {
+    fn tolerated_failures(partition: &PartitionState) -> (Option<usize>, Option<usize>, usize) {
         let health = PartitionHealth {
             partition,
             min_in_sync: 2,
@@ -153,13 +151,22 @@ mod tests {
     #[test]
     fn failure_tolerance_depends_on_isr_and_elr_size() {
         assert_eq!(
-            survives(&partition(1, &[1, 2, 3], &[])),
+            tolerated_failures(&partition(1, &[1, 2, 3], &[])),
             (Some(1), Some(2), 2)
         );
-        assert_eq!(survives(&partition(1, &[1, 2], &[])), (Some(0), Some(1), 1));
+        assert_eq!(
+            tolerated_failures(&partition(1, &[1, 2], &[])),
+            (Some(0), Some(1), 1)
+        );
         // The eligible replica is down. It cannot lead, but its disk has all committed records.
-        assert_eq!(survives(&partition(1, &[1], &[2])), (None, Some(0), 1));
-        assert_eq!(survives(&partition(-1, &[], &[1, 2])), (None, None, 1));
+        assert_eq!(
+            tolerated_failures(&partition(1, &[1], &[2])),
+            (None, Some(0), 1)
+        );
+        assert_eq!(
+            tolerated_failures(&partition(-1, &[], &[1, 2])),
+            (None, None, 1)
+        );
     }
 
     #[test]
@@ -178,17 +185,16 @@ mod tests {
     }
 
     #[test]
-    // RENAME local of health_of
     fn weakest_partition_determines_topic_tolerance() {
         let strong = partition(1, &[1, 2, 3], &[]);
         let weak = partition(1, &[1], &[]);
-        let of = |partition| PartitionHealth {
+        let health_of = |partition| PartitionHealth {
             partition,
             min_in_sync: 2,
         };
         let all = FailureTolerance::minimum([
-            of(&strong).failure_tolerance(),
-            of(&weak).failure_tolerance(),
+            health_of(&strong).failure_tolerance(),
+            health_of(&weak).failure_tolerance(),
         ]);
         let all = all.expect("two partitions");
         assert_eq!(
@@ -214,5 +220,3 @@ mod tests {
         assert_eq!(health.failure_tolerance().writes, Some(0));
     }
 }
-// RENAME all leads has_leader
-// RENAME all each tolerances

@@ -31,14 +31,14 @@ impl Loss {
     }
 
     fn parse(line: &str) -> Option<Self> {
-        let words = line.split(' ').filter_map(|word| word.split_once('='));
-        let words: BTreeMap<&str, &str> = words.collect();
-        let number = |key: &str| words.get(key)?.parse::<i64>().ok();
-        let count = |key: &str| words.get(key)?.parse::<u64>().ok();
+        let fields = line.split(' ').filter_map(|word| word.split_once('='));
+        let fields: BTreeMap<&str, &str> = fields.collect();
+        let number = |key: &str| fields.get(key)?.parse::<i64>().ok();
+        let count = |key: &str| fields.get(key)?.parse::<u64>().ok();
         Some(Self {
             at: number("at.ms")?,
-            leader: words.get("leader")?.parse().ok()?,
-            leader_epoch: words.get("leader.epoch")?.parse().ok()?,
+            leader: fields.get("leader")?.parse().ok()?,
+            leader_epoch: fields.get("leader.epoch")?.parse().ok()?,
             first_offset: number("first.offset")?,
             last_offset: number("last.offset")?,
             committed_below: number("committed.below")?,
@@ -46,7 +46,7 @@ impl Loss {
             bytes: count("bytes")?,
             first_timestamp: number("first.timestamp")?,
             last_timestamp: number("last.timestamp")?,
-            unclean: *words.get("unclean.election")? == "true",
+            unclean: *fields.get("unclean.election")? == "true",
         })
     }
 
@@ -69,7 +69,7 @@ mod tests {
 
     #[test]
     fn broker_line_is_parsed() {
-        let read = Loss::parse_all(LINE);
+        let parsed = Loss::parse_all(LINE);
         let expected = Loss {
             at: 1000,
             leader: 2,
@@ -83,19 +83,16 @@ mod tests {
             last_timestamp: 999,
             unclean: true,
         };
-        assert_eq!(read, [expected]);
-        assert_eq!(read[0].committed(), 40);
+        assert_eq!(parsed, [expected]);
+        assert_eq!(parsed[0].committed(), 40);
     }
 
     #[test]
     fn malformed_lines_are_skipped() {
-        let without = LINE.replace("records=50 ", "");
+        let incomplete = LINE.replace("records=50 ", "");
         let overlong = LINE.replace("last.offset=99", "last.offset=9223372036854775807");
-        let read = Loss::parse_all(&format!("{without}\n\nnonsense\n{overlong}"));
-        assert_eq!(read.len(), 1);
-        assert_eq!(read[0].committed(), 40);
+        let parsed = Loss::parse_all(&format!("{incomplete}\n\nnonsense\n{overlong}"));
+        assert_eq!(parsed.len(), 1);
+        assert_eq!(parsed[0].committed(), 40);
     }
 }
-// RENAME all words fields
-// RENAME all without incomplete
-// RENAME all read parsed

@@ -42,10 +42,10 @@ impl Cluster {
             include_fenced_brokers: true,
             ..Default::default()
         };
-        let without = DescribeClusterRequest::default();
+        let fallback_request = DescribeClusterRequest::default();
         let response = self.with_retries(|cluster| match cluster.call_any(&request, i16::MAX) {
             // Versions before 2 cannot encode `include_fenced_brokers`.
-            Err(ClientError::Protocol { .. }) => cluster.call_any(&without, i16::MAX),
+            Err(ClientError::Protocol { .. }) => cluster.call_any(&fallback_request, i16::MAX),
             response => response,
         })?;
         let message = response.error_message.as_deref();
@@ -133,8 +133,8 @@ pub(crate) fn find_stored_replica(
     )?;
     let mut failed = None;
     for directory in &response.results {
-        let of_topic = directory.topics.iter();
-        let mut stored = of_topic.flat_map(|topic| &topic.partitions);
+        let topics = directory.topics.iter();
+        let mut stored = topics.flat_map(|topic| &topic.partitions);
         if let Some(stored) = stored.find(|stored| !stored.is_future_key) {
             return Ok(Some(StoredReplica {
                 directory: directory.log_dir.to_string(),
@@ -151,5 +151,3 @@ pub(crate) fn find_stored_replica(
         None => Ok(None),
     }
 }
-// RENAME all without fallback_request
-// RENAME all of_topic topics

@@ -102,7 +102,7 @@ impl Cluster {
                 };
                 check_error_code(format!("topic {name}"), result.error_code, message)?;
                 match topics.get_mut(&name) {
-                    Some(known) => known
+                    Some(existing) => existing
                         .partitions
                         .extend(result.partitions.iter().map(partition_state)),
                     None => {
@@ -283,5 +283,3 @@ fn partition_state(result: &DescribeTopicPartitionsResponsePartition) -> Partiti
         last_known_eligible: result.last_known_elr.clone().unwrap_or_default(),
     }
 }
-// RENAME all known existing
-// RENAME all found reassignments

@@ -16,7 +16,7 @@ use protocol::messages::list_offsets::{
     ListOffsetsPartition, ListOffsetsPartitionResponse, ListOffsetsRequest, ListOffsetsTopic,
 };
 
-use crate::admin::{check_error_code, empty_response};
+use crate::admin::{check_error_code, empty_response_error};
 use crate::connection::Connection;
 use crate::losses::Loss;
 use crate::nodes::{StoredReplica, find_stored_replica};
@@ -80,20 +80,20 @@ impl Cluster {
             broker: broker.id,
             partition,
         };
-        let stored = probe.stored()?;
-        let end = match probe.offset(LATEST) {
+        let stored = probe.query_stored_replica()?;
+        let end = match probe.query_offset(LATEST) {
             Err(error) if is_absent(&error) && stored.is_none() => return Ok(None),
             response => response?.offset,
         };
-        let start = probe.offset(EARLIEST)?.offset;
-        let newest = probe.offset(MAX_TIMESTAMP)?;
+        let start = probe.query_offset(EARLIEST)?.offset;
+        let newest = probe.query_offset(MAX_TIMESTAMP)?;
         // Without epochs, replicas can still be compared by their offsets.
         let EpochHistory {
             high_watermark,
             epochs,
-        } = probe.epochs(epoch_max).unwrap_or_default();
+        } = probe.query_epochs(epoch_max).unwrap_or_default();
         // Only Highwater brokers record losses.
-        let losses = probe.losses().unwrap_or_default();
+        let losses = probe.query_losses().unwrap_or_default();
         Ok(Some(ReplicaLog {
             start,
             end,
@@ -129,8 +129,7 @@ impl Probe<'_> {
         format!("{} on broker {}", self.partition, self.broker)
     }
 
-    // RENAME stored query_stored_replica
-    fn stored(&mut self) -> Result<Option<StoredReplica>, ClientError> {
+    fn query_stored_replica(&mut self) -> Result<Option<StoredReplica>, ClientError> {
         let request = DescribeLogDirsRequest {
             topics: Some(vec![DescribableLogDirTopic {
                 topic: self.partition.topic.as_str().into(),
@@ -141,8 +140,7 @@ impl Probe<'_> {
         find_stored_replica(self.broker, &response)
     }
 
-    // RENAME losses query_losses
-    fn losses(&mut self) -> Result<Vec<Loss>, ClientError> {
+    fn query_losses(&mut self) -> Result<Vec<Loss>, ClientError> {
         let key = format!("highwater.losses.{}", self.partition.index);
         let request = DescribeConfigsRequest {
             resources: vec![DescribeConfigsResource {
@@ -162,8 +160,10 @@ impl Probe<'_> {
         Ok(lines.flat_map(|lines| Loss::parse_all(&lines)).collect())
     }
 
-    // RENAME offset query_offset
-    fn offset(&mut self, timestamp: i64) -> Result<ListOffsetsPartitionResponse, ClientError> {
+    fn query_offset(
+        &mut self,
+        timestamp: i64,
+    ) -> Result<ListOffsetsPartitionResponse, ClientError> {
         let request = ListOffsetsRequest {
             replica_id: types::BrokerId::DEBUGGING.0,
             topics: vec![ListOffsetsTopic {
@@ -178,14 +178,13 @@ impl Probe<'_> {
         };
         let mut response = self.connection.call(&request, i16::MAX)?;
         let result = response.topics.pop().and_then(|mut it| it.partitions.pop());
-        let result = result.ok_or_else(|| empty_response("ListOffsets"))?;
+        let result = result.ok_or_else(|| empty_response_error("ListOffsets"))?;
         check_error_code(self.context(), result.error_code, None)?;
         Ok(result)
     }
 
     /// Returns the high watermark and the leader epochs of the log.
-    // RENAME epochs query_epochs
-    fn epochs(&mut self, epoch_max: i32) -> Result<EpochHistory, ClientError> {
+    fn query_epochs(&mut self, epoch_max: i32) -> Result<EpochHistory, ClientError> {
         let mut epochs: Vec<EpochEnd> = Vec::new();
         let mut high_watermark = None;
         // Binary search for the newest epoch in `lowest..=highest`. The replica returns no end
@@ -252,7 +251,7 @@ impl Probe<'_> {
             .responses
             .pop()
             .and_then(|mut it| it.partitions.pop());
-        let result = result.ok_or_else(|| empty_response("Fetch"))?;
+        let result = result.ok_or_else(|| empty_response_error("Fetch"))?;
         let diverging = &result.diverging_epoch;
         let end = (diverging.epoch >= 0).then_some(EpochEnd {
             epoch: diverging.epoch,

@@ -60,8 +60,7 @@ pub struct Producer<'c> {
     topic: String,
     options: ProducerOptions,
     identity: Option<(ProducerId, ProducerEpoch)>,
-    // RENAME open open_batches
-    open: Vec<BatchBuilder>,
+    open_batches: Vec<BatchBuilder>,
     next_sequence: Vec<i32>,
     sticky_partition: usize,
     in_flight: BTreeMap<i32, VecDeque<PendingBatch>>,
@@ -85,7 +84,7 @@ impl<'c> Producer<'c> {
             cluster,
             topic: topic.to_owned(),
             identity,
-            open: (0..partitions)
+            open_batches: (0..partitions)
                 .map(|_| BatchBuilder::new(Offset(0)))
                 .collect(),
             next_sequence: vec![0; partitions],
@@ -103,7 +102,7 @@ impl<'c> Producer<'c> {
 
     /// Returns the topic's partition count.
     pub fn partitions(&self) -> usize {
-        self.open.len()
+        self.open_batches.len()
     }
 
     /// Appends a record, first sending the partition's open batch if the record does not fit.
@@ -114,23 +113,23 @@ impl<'c> Producer<'c> {
         key: Option<&[u8]>,
         value: Option<&[u8]>,
     ) -> Result<(), ClientError> {
-        let place = match (partition, key) {
+        let index = match (partition, key) {
             (Some(partition), _) => partition,
-            (None, Some(key)) => partitioner::partition_for_key(key, self.open.len()),
+            (None, Some(key)) => partitioner::partition_for_key(key, self.open_batches.len()),
             (None, None) => self.sticky_partition,
         };
         let size = key.map_or(0, <[u8]>::len) + value.map_or(0, <[u8]>::len) + 32;
-        let full =
+        let would_overflow =
             |batch: &BatchBuilder, more| batch.size_in_bytes() + more > self.options.batch_bytes;
         if self
-            .open
-            .get(place)
-            .is_some_and(|batch| !batch.is_empty() && full(batch, size))
+            .open_batches
+            .get(index)
+            .is_some_and(|batch| !batch.is_empty() && would_overflow(batch, size))
         {
-            self.send_open_batch(place)?;
+            self.send_open_batch(index)?;
         }
-        let Some(batch) = self.open.get_mut(place) else {
-            panic!("partition {place} of {}", self.next_sequence.len());
+        let Some(batch) = self.open_batches.get_mut(index) else {
+            panic!("partition {index} of {}", self.next_sequence.len());
         };
         batch.append(now(), key, value, &[]);
         Ok(())
@@ -138,30 +137,34 @@ impl<'c> Producer<'c> {
 
     /// Sends all open batches and waits for their acknowledgements.
     pub fn flush(&mut self) -> Result<(), ClientError> {
-        for place in 0..self.open.len() {
-            if self.open.get(place).is_some_and(|batch| !batch.is_empty()) {
-                self.send_open_batch(place)?;
+        for index in 0..self.open_batches.len() {
+            if self
+                .open_batches
+                .get(index)
+                .is_some_and(|batch| !batch.is_empty())
+            {
+                self.send_open_batch(index)?;
             }
         }
-        while let Some(node) = self.busy_node() {
+        while let Some(node) = self.node_with_in_flight_batches() {
             self.receive(node)?;
         }
         Ok(())
     }
 
-    // RENAME busy_node node_with_in_flight_batches
-    fn busy_node(&self) -> Option<i32> {
+    fn node_with_in_flight_batches(&self) -> Option<i32> {
         self.in_flight
             .iter()
             .find(|(_, sent)| !sent.is_empty())
             .map(|(&node, _)| node)
     }
 
-    fn send_open_batch(&mut self, place: usize) -> Result<(), ClientError> {
-        let (Some(open), Some(sequence)) =
-            (self.open.get_mut(place), self.next_sequence.get_mut(place))
-        else {
-            panic!("partition {place} of {}", self.next_sequence.len());
+    fn send_open_batch(&mut self, index: usize) -> Result<(), ClientError> {
+        let (Some(open), Some(sequence)) = (
+            self.open_batches.get_mut(index),
+            self.next_sequence.get_mut(index),
+        ) else {
+            panic!("partition {index} of {}", self.next_sequence.len());
         };
         let mut batch = std::mem::replace(open, BatchBuilder::new(Offset(0)));
         let records = batch.record_count();
@@ -171,14 +174,14 @@ impl<'c> Producer<'c> {
             *sequence = records::increment_sequence(base_sequence, records);
         }
         let sent = PendingBatch {
-            partition: i32::try_from(place).unwrap_or(i32::MAX),
+            partition: i32::try_from(index).unwrap_or(i32::MAX),
             batch: batch.compression(self.options.compression).build(),
             records,
             base_sequence,
             created_at: Instant::now(),
         };
-        if place == self.sticky_partition {
-            self.sticky_partition = (self.sticky_partition + 1) % self.open.len();
+        if index == self.sticky_partition {
+            self.sticky_partition = (self.sticky_partition + 1) % self.open_batches.len();
         }
         self.dispatch(sent)
     }
@@ -189,21 +192,21 @@ impl<'c> Producer<'c> {
         while self
             .in_flight
             .get(&node)
-            .is_some_and(|waiting| waiting.len() >= IN_FLIGHT_MAX)
+            .is_some_and(|queue| queue.len() >= IN_FLIGHT_MAX)
         {
             self.receive(node)?;
         }
         // Recovering from a failure in the loop above may have changed the leader.
         let node = self.cluster.leader(&self.topic, sent.partition);
         let request = self.request(&sent);
-        let posted = match self.cluster.connection(node) {
+        let send_result = match self.cluster.connection(node) {
             Ok(connection) if self.options.acks == 0 => {
                 connection.send_without_response(&request, PRODUCE_VERSION)
             }
             Ok(connection) => connection.send(&request, PRODUCE_VERSION),
             Err(error) => Err(error),
         };
-        match posted {
+        match send_result {
             Ok(()) if self.options.acks == 0 => self.count_delivered(&sent),
             Ok(()) => self.in_flight.entry(node).or_default().push_back(sent),
             Err(error) => {
@@ -253,10 +256,10 @@ impl<'c> Producer<'c> {
             .cluster
             .connection(node)
             .and_then(|connection| connection.receive::<ProduceRequest>());
-        let waiting = self.in_flight.entry(node).or_default();
+        let queue = self.in_flight.entry(node).or_default();
         match response {
             Ok(response) => {
-                let Some(sent) = waiting.pop_front() else {
+                let Some(sent) = queue.pop_front() else {
                     panic!("received a response without an in-flight batch");
                 };
                 match check_response(&self.topic, &response) {
@@ -268,7 +271,7 @@ impl<'c> Producer<'c> {
                 }
             }
             Err(error) => {
-                let failed = std::mem::take(waiting).into();
+                let failed = std::mem::take(queue).into();
                 self.cluster.drop_connection(node);
                 Err((failed, error))
             }
@@ -284,8 +287,8 @@ impl<'c> Producer<'c> {
         if !is_retriable(&error) {
             return Err(error);
         }
-        let mut last = error;
-        while let Some(node) = self.busy_node() {
+        let mut last_error = error;
+        while let Some(node) = self.node_with_in_flight_batches() {
             if let Err((more, error)) = self.read_response(node) {
                 // The broker rejects batches that follow a failed one as out of order. They are
                 // resent after it.
@@ -295,12 +298,12 @@ impl<'c> Producer<'c> {
                     return Err(error);
                 }
                 failed.extend(more);
-                last = error;
+                last_error = error;
             }
         }
         failed.sort_by_key(|sent| (sent.partition, sent.created_at, sent.base_sequence));
         for sent in failed {
-            self.send_until_acknowledged(&sent, &last)?;
+            self.send_until_acknowledged(&sent, &last_error)?;
         }
         Ok(())
     }
@@ -308,11 +311,11 @@ impl<'c> Producer<'c> {
     fn send_until_acknowledged(
         &mut self,
         sent: &PendingBatch,
-        before: &ClientError,
+        previous_error: &ClientError,
     ) -> Result<(), ClientError> {
         let deadline = Instant::now() + self.options.delivery_timeout;
-        let mut pause = Duration::from_millis(20);
-        let mut last = before.clone();
+        let mut backoff = Duration::from_millis(20);
+        let mut last_error = previous_error.clone();
         while Instant::now() < deadline {
             match self.send_once(sent) {
                 Ok(()) => {
@@ -320,12 +323,12 @@ impl<'c> Producer<'c> {
                     return Ok(());
                 }
                 Err(error) if !is_retriable(&error) => return Err(error),
-                Err(error) => last = error,
+                Err(error) => last_error = error,
             }
-            thread::sleep(pause);
-            pause = (pause * 2).min(Duration::from_millis(500));
+            thread::sleep(backoff);
+            backoff = (backoff * 2).min(Duration::from_millis(500));
         }
-        Err(last)
+        Err(last_error)
     }
 
     fn send_once(&mut self, sent: &PendingBatch) -> Result<(), ClientError> {
@@ -419,10 +422,3 @@ fn now() -> Timestamp {
         .unwrap_or_default();
     Timestamp(i64::try_from(since.as_millis()).unwrap_or(i64::MAX))
 }
-// RENAME all place index
-// RENAME all posted send_result
-// RENAME all pause backoff
-// RENAME all waiting queue
-// RENAME all before previous_error
-// RENAME all last last_error
-// RENAME all full would_overflow

@@ -6,7 +6,7 @@ use metadata::internal_topics::CLUSTER_METADATA;
 use protocol::messages::describe_quorum::{DescribeQuorumRequest, ReplicaState, request};
 
 use crate::ClientError;
-use crate::admin::{check_error_code, empty_response};
+use crate::admin::{check_error_code, empty_response_error};
 use crate::connection::Connection;
 
 /// The state of the quorum according to its leader.
@@ -49,7 +49,7 @@ impl Connection {
         check_error_code(context(), response.error_code, message)?;
         let topic = response.topics.first();
         let partition = topic.and_then(|topic| topic.partitions.first());
-        let partition = partition.ok_or_else(|| empty_response("DescribeQuorum"))?;
+        let partition = partition.ok_or_else(|| empty_response_error("DescribeQuorum"))?;
         let message = partition.error_message.as_deref();
         check_error_code(context(), partition.error_code, message)?;
         let replica = |state: &ReplicaState| QuorumReplica {

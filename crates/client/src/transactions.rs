@@ -8,7 +8,7 @@ use protocol::messages::list_offsets::{
 };
 use protocol::messages::list_transactions::ListTransactionsRequest;
 
-use crate::admin::{check_error_code, empty_response};
+use crate::admin::{check_error_code, empty_response_error};
 use crate::{ClientError, Cluster, OffsetSpec, PartitionName};
 
 /// The state of a transactional ID with an open transaction.
@@ -72,16 +72,15 @@ impl Cluster {
     }
 
     /// Describes one transactional ID. Fails if it does not exist.
-    // RENAME local found states
     pub fn transaction(&mut self, id: &str) -> Result<TransactionState, ClientError> {
-        let found = self.with_retries(|cluster| {
+        let states = self.with_retries(|cluster| {
             let node = cluster.transaction_coordinator(id)?;
             cluster.describe_transactions(node, &[id.to_owned()])
         })?;
-        found
+        states
             .into_iter()
             .next()
-            .ok_or_else(|| empty_response("DescribeTransactions"))
+            .ok_or_else(|| empty_response_error("DescribeTransactions"))
     }
 
     fn describe_transactions(
@@ -167,7 +166,7 @@ impl Cluster {
                 .topics
                 .first()
                 .and_then(|topic| topic.partitions.first());
-            let result = result.ok_or_else(|| empty_response("ListOffsets"))?;
+            let result = result.ok_or_else(|| empty_response_error("ListOffsets"))?;
             check_error_code(
                 format!("offsets of {topic}-{partition}"),
                 result.error_code,
@@ -183,7 +182,6 @@ impl Cluster {
 
     /// Returns the first offset of a producer's open transaction in a partition, or `None` if the
     /// transaction has no records there.
-    // RENAME local found entry
     pub fn transaction_start(
         &mut self,
         topic: &str,
@@ -202,7 +200,7 @@ impl Cluster {
                 .topics
                 .first()
                 .and_then(|topic| topic.partitions.first());
-            let result = result.ok_or_else(|| empty_response("DescribeProducers"))?;
+            let result = result.ok_or_else(|| empty_response_error("DescribeProducers"))?;
             let message = result.error_message.as_deref();
             check_error_code(
                 format!("producers of {topic}-{partition}"),
@@ -210,8 +208,8 @@ impl Cluster {
                 message,
             )?;
             let mut producers = result.active_producers.iter();
-            let found = producers.find(|producer| producer.producer_id == producer_id);
-            Ok(found
+            let entry = producers.find(|producer| producer.producer_id == producer_id);
+            Ok(entry
                 .map(|it| it.current_txn_start_offset)
                 .filter(|offset| *offset >= 0))
         })

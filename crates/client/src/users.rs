@@ -34,10 +34,10 @@ impl Cluster {
         let mut users = Vec::new();
         for user in &response.results {
             let credentials = user.credential_infos.iter();
-            users.extend(credentials.map(|way| UserCredential {
+            users.extend(credentials.map(|credential| UserCredential {
                 name: user.user.to_string(),
-                mechanism: way.mechanism,
-                iterations: way.iterations,
+                mechanism: credential.mechanism,
+                iterations: credential.iterations,
             }));
         }
         Ok(users)
@@ -86,4 +86,3 @@ impl Cluster {
         Ok(())
     }
 }
-// RENAME all way credential

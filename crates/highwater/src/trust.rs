@@ -9,9 +9,9 @@ use tls::rustls::pki_types::CertificateDer;
 /// Returns the certificates of the system trust store, which takes the place of the JVM's default
 /// trust store.
 pub(crate) fn system_certificates() -> Result<Vec<CertificateDer<'static>>, String> {
-    let found = rustls_native_certs::load_native_certs();
-    match found.certs.is_empty() {
-        false => Ok(found.certs),
+    let loaded = rustls_native_certs::load_native_certs();
+    match loaded.certs.is_empty() {
+        false => Ok(loaded.certs),
         true => {
             Err("this machine has no trusted certificates. Set ssl.truststore.location".to_owned())
         }
@@ -19,8 +19,7 @@ pub(crate) fn system_certificates() -> Result<Vec<CertificateDer<'static>>, Stri
 }
 
 /// Reads the revocation lists from the file at `highwater.ssl.crl.location`.
-// RENAME revocation_lists read_revocation_lists
-pub(crate) fn revocation_lists(path: &Path) -> Result<Arc<RevocationLists>, String> {
+pub(crate) fn read_revocation_lists(path: &Path) -> Result<Arc<RevocationLists>, String> {
     let setting = format!("highwater.ssl.crl.location={}", path.display());
     let bytes = std::fs::read(path);
     let bytes = bytes.map_err(|error| {
@@ -31,4 +30,3 @@ pub(crate) fn revocation_lists(path: &Path) -> Result<Arc<RevocationLists>, Stri
         .map(Arc::new)
         .map_err(|reason| format!("{setting} cannot be used: {reason}. Replace the file"))
 }
-// RENAME all found loaded

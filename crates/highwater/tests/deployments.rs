@@ -108,11 +108,11 @@ fn node_and_commands_use_the_jaas_file_and_the_jvm_trust_store() {
     let deployment = Deployment::new(include_str!("secured/jaas.properties"));
     let options = deployment.jvm_options();
     let node = deployment.start(&[("KAFKA_OPTS", &options)]);
-    let list_topics = |more: &str| {
+    let list_topics = |extra_settings: &str| {
         let file = node.path("client.properties").display().to_string();
         fs::write(
             &file,
-            format!("security.protocol=sasl_ssl\nsasl.mechanism=PLAIN\n{more}"),
+            format!("security.protocol=sasl_ssl\nsasl.mechanism=PLAIN\n{extra_settings}"),
         )
         .expect("written");
         let arguments = [
@@ -186,4 +186,3 @@ fn config_check_reports_jaas_syntax_error_as_only_error() {
     );
     assert!(report.ends_with(": 1 error.\n"), "{report}");
 }
-// RENAME all more extra_settings

@@ -8,15 +8,11 @@ use std::process::Command;
 
 use nodes::{Ca, Node, assert_rejected, ca, free_port, signed, trusting};
 
-// RENAME JAAS JAAS_CONFIG_KEY
-const JAAS: &str = "listener.name.clients.plain.sasl.jaas.config";
+const JAAS_CONFIG_KEY: &str = "listener.name.clients.plain.sasl.jaas.config";
 const PLAIN: &str = "org.apache.kafka.common.security.plain.PlainLoginModule required";
-// RENAME READY READY_MESSAGE
-const READY: &str = "is ready for clients";
-// RENAME CLOSED CLOSED_MESSAGE
-const CLOSED: &str = "has started, but rejects all connections on CLIENTS://";
-// RENAME SAVED SAVED_SETTINGS_FILE
-const SAVED: &str = "data/.highwater-security";
+const READY_MESSAGE: &str = "is ready for clients";
+const CLOSED_MESSAGE: &str = "has started, but rejects all connections on CLIENTS://";
+const SAVED_SETTINGS_FILE: &str = "data/.highwater-security";
 
 fn node_key(ca: &Ca) -> String {
     signed(ca, &["127.0.0.1"], 2100)
@@ -30,8 +26,7 @@ fn write(node: &Node, name: &str, content: &str) -> String {
 }
 
 /// Changes settings of broker 1.
-// RENAME set set_broker_config
-fn set(node: &Node, client: &str, settings: &[&str]) -> Result<(), String> {
+fn set_broker_config(node: &Node, client: &str, settings: &[&str]) -> Result<(), String> {
     node.run(
         client,
         &[&["config", "set", "broker", "1"], settings].concat(),
@@ -39,8 +34,7 @@ fn set(node: &Node, client: &str, settings: &[&str]) -> Result<(), String> {
 }
 
 /// The settings of a client that trusts `server` and has a certificate from `issuer`.
-// RENAME client_of client_settings
-fn client_of(node: &Node, name: &str, server: &Ca, issuer: &Ca) -> String {
+fn client_settings(node: &Node, name: &str, server: &Ca, issuer: &Ca) -> String {
     let key = write(node, name, &signed(issuer, &["client"], 2100));
     let trust = trusting(node, "server.pem", &server.pem());
     format!("{trust}ssl.keystore.location={key}\n")
@@ -52,9 +46,9 @@ fn fixed_port() -> String {
 
 /// Returns settings for a client listener with `protocol`, and a separate inter-broker listener on
 /// `internal_port`.
-fn two_listeners(protocol: &str, inside: u16) -> String {
+fn two_listeners(protocol: &str, internal_port: u16) -> String {
     format!(
-        "listeners=CLIENTS://127.0.0.1:{},INSIDE://127.0.0.1:{inside}\n\
+        "listeners=CLIENTS://127.0.0.1:{},INSIDE://127.0.0.1:{internal_port}\n\
          inter.broker.listener.name=INSIDE\n\
          listener.security.protocol.map=CLIENTS:{protocol},INSIDE:PLAINTEXT\n",
         free_port()
@@ -93,9 +87,9 @@ fn unusable_store_is_rejected_with_reason() {
         ),
     ] {
         let setting = format!("listener.name.clients.{setting}");
-        assert_rejected(set(&node, &client, &[&setting]), reason);
+        assert_rejected(set_broker_config(&node, &client, &[&setting]), reason);
     }
-    assert!(!node.path(SAVED).exists());
+    assert!(!node.path(SAVED_SETTINGS_FILE).exists());
     assert_eq!(node.list(&client), Ok(()));
 }
 
@@ -105,18 +99,18 @@ fn setting_same_path_again_reloads_store_before_response() {
     let node = Node::start(&node_key(&first), "");
     let old = trusting(&node, "first.pem", &first.pem());
     let setting = format!("ssl.keystore.location={}", node.path("node.pem").display());
-    assert_eq!(set(&node, &old, &[&setting]), Ok(()));
+    assert_eq!(set_broker_config(&node, &old, &[&setting]), Ok(()));
 
     let both = trusting(&node, "both.pem", &(first.pem() + &second.pem()));
     write(&node, "node.pem", &node_key(&second));
-    assert_eq!(set(&node, &both, &[&setting]), Ok(()));
+    assert_eq!(set_broker_config(&node, &both, &[&setting]), Ok(()));
     assert!(node.list(&old).is_err());
     assert_eq!(node.list(&both), Ok(()));
 }
 
 #[test]
 fn connections_wait_for_stored_settings_after_restart() {
-    let (server, trusted, stranger) = (ca("Server"), ca("Trusted"), ca("Stranger"));
+    let (server, trusted, untrusted) = (ca("Server"), ca("Trusted"), ca("Stranger"));
     let port = free_port();
     let quorum = format!(
         "controller.quorum.voters=2@127.0.0.1:{port}\n\
@@ -134,14 +128,14 @@ fn connections_wait_for_stored_settings_after_restart() {
         free_port()
     );
     let mut broker = Node::start(&node_key(&server), &broker);
-    let accepted = client_of(&broker, "accepted.pem", &server, &trusted);
-    let rejected = client_of(&broker, "rejected.pem", &server, &stranger);
+    let accepted = client_settings(&broker, "accepted.pem", &server, &trusted);
+    let rejected = client_settings(&broker, "rejected.pem", &server, &untrusted);
     let store = format!(
         "ssl.truststore.location={}",
         write(&broker, "trust.pem", &trusted.pem())
     );
     assert_eq!(
-        set(&broker, &rejected, &[&store, "ssl.client.auth=required"]),
+        set_broker_config(&broker, &rejected, &[&store, "ssl.client.auth=required"]),
         Ok(())
     );
 
@@ -149,7 +143,7 @@ fn connections_wait_for_stored_settings_after_restart() {
     // file.
     broker.kill();
     controller.kill();
-    let _ = fs::remove_file(broker.path(SAVED));
+    let _ = fs::remove_file(broker.path(SAVED_SETTINGS_FILE));
     broker.restart();
     broker.wait_for("no active controller found");
     std::thread::scope(|scope| {
@@ -157,7 +151,7 @@ fn connections_wait_for_stored_settings_after_restart() {
         controller.restart();
         assert!(early.join().expect("no panic").is_err());
     });
-    broker.wait_for(READY);
+    broker.wait_for(READY_MESSAGE);
     assert!(broker.list(&rejected).is_err());
     assert_eq!(broker.list(&accepted), Ok(()));
 }
@@ -165,15 +159,15 @@ fn connections_wait_for_stored_settings_after_restart() {
 #[test]
 fn listener_stays_closed_while_its_stored_trust_store_is_missing() {
     let (server, trusted) = (ca("Server"), ca("Trusted"));
-    let inside = free_port();
-    let mut node = Node::start(&node_key(&server), &two_listeners("SSL", inside));
-    let client = client_of(&node, "client.pem", &server, &trusted);
+    let internal_port = free_port();
+    let mut node = Node::start(&node_key(&server), &two_listeners("SSL", internal_port));
+    let client = client_settings(&node, "client.pem", &server, &trusted);
     let store = format!(
         "ssl.truststore.location={}",
         write(&node, "trust.pem", &trusted.pem())
     );
     assert_eq!(
-        set(&node, &client, &[&store, "ssl.client.auth=required"]),
+        set_broker_config(&node, &client, &[&store, "ssl.client.auth=required"]),
         Ok(())
     );
 
@@ -186,9 +180,16 @@ fn listener_stays_closed_while_its_stored_trust_store_is_missing() {
         "{checked}"
     );
     node.restart();
-    node.wait_for(CLOSED);
+    node.wait_for(CLOSED_MESSAGE);
     assert!(node.list(&client).is_err());
-    let health = || highwater(&["-b", &format!("127.0.0.1:{inside}"), "cluster", "health"]);
+    let health = || {
+        highwater(&[
+            "-b",
+            &format!("127.0.0.1:{internal_port}"),
+            "cluster",
+            "health",
+        ])
+    };
     let (code, report) = health();
     assert_eq!(code, Some(1), "{report}");
     assert!(report.contains("listener CLIENTS rejects all"), "{report}");
@@ -202,11 +203,11 @@ fn listener_stays_closed_while_its_stored_trust_store_is_missing() {
 fn trust_store_cannot_be_deleted_while_clients_are_authenticated() {
     let (server, trusted) = (ca("Server"), ca("Trusted"));
     let node = Node::start(&node_key(&server), "");
-    let client = client_of(&node, "client.pem", &server, &trusted);
+    let client = client_settings(&node, "client.pem", &server, &trusted);
     let key = "ssl.truststore.location";
     let store = format!("{key}={}", write(&node, "trust.pem", &trusted.pem()));
     assert_eq!(
-        set(&node, &client, &[&store, "ssl.client.auth=required"]),
+        set_broker_config(&node, &client, &[&store, "ssl.client.auth=required"]),
         Ok(())
     );
     let delete = |keys: &[&str]| {
@@ -239,22 +240,25 @@ fn inter_node_listeners_fall_back_to_file_if_dynamic_settings_never_applied() {
     let client = trusting(&node, "ca.pem", &ca.pem());
     let renewed = write(&node, "renewed.pem", &node_key(&ca));
     let key = "ssl.keystore.location";
-    assert_eq!(set(&node, &client, &[&format!("{key}={renewed}")]), Ok(()));
+    assert_eq!(
+        set_broker_config(&node, &client, &[&format!("{key}={renewed}")]),
+        Ok(())
+    );
     node.kill();
     node.restart();
     let line = node.wait_for("using the dynamic TLS and SASL settings in");
-    assert!(line.contains(SAVED), "{line}");
+    assert!(line.contains(SAVED_SETTINGS_FILE), "{line}");
 
     node.kill();
     fs::remove_file(renewed).expect("removed");
     node.restart();
     let error = node.wait_for("cannot be used");
-    assert!(error.contains(SAVED), "{error}");
+    assert!(error.contains(SAVED_SETTINGS_FILE), "{error}");
 
     // Follow the remedy in that error. The result is also the state after an upgrade from a release
     // that stored settings without validation.
     node.kill();
-    fs::remove_file(node.path(SAVED)).expect("removed");
+    fs::remove_file(node.path(SAVED_SETTINGS_FILE)).expect("removed");
     for _ in 0..2 {
         node.kill();
         node.restart();
@@ -265,8 +269,8 @@ fn inter_node_listeners_fall_back_to_file_if_dynamic_settings_never_applied() {
                 "{error}"
             );
         }
-        node.wait_for(READY);
-        assert!(!node.path(SAVED).exists());
+        node.wait_for(READY_MESSAGE);
+        assert!(!node.path(SAVED_SETTINGS_FILE).exists());
     }
     assert!(node.run(&client, &["cluster", "health"]).is_err());
     assert_eq!(
@@ -278,7 +282,7 @@ fn inter_node_listeners_fall_back_to_file_if_dynamic_settings_never_applied() {
 
 #[test]
 fn controller_connections_use_stored_settings_after_restart() {
-    let (known, stranger) = (ca("Known"), ca("Stranger"));
+    let (known, untrusted) = (ca("Known"), ca("Stranger"));
     let trust = tempfile::NamedTempFile::new().expect("a file");
     fs::write(trust.path(), known.pem()).expect("written");
     let port = free_port();
@@ -301,21 +305,21 @@ fn controller_connections_use_stored_settings_after_restart() {
     let mut broker = Node::start(&node_key(&known), &broker);
     let renewed = write(&broker, "renewed.pem", &node_key(&known));
     let setting = format!("listener.name.controller.ssl.keystore.location={renewed}");
-    assert_eq!(set(&broker, "", &[&setting]), Ok(()));
-    let saved = fs::metadata(broker.path(SAVED)).expect("a local copy");
+    assert_eq!(set_broker_config(&broker, "", &[&setting]), Ok(()));
+    let saved = fs::metadata(broker.path(SAVED_SETTINGS_FILE)).expect("a local copy");
     assert_eq!(saved.permissions().mode() & 0o777, 0o600);
 
     // The controller would reject the certificate that the properties file names.
     broker.kill();
-    write(&broker, "node.pem", &node_key(&stranger));
+    write(&broker, "node.pem", &node_key(&untrusted));
     broker.restart();
-    broker.wait_for(READY);
+    broker.wait_for(READY_MESSAGE);
 
     broker.kill();
     fs::remove_file(renewed).expect("removed");
     broker.restart();
     let error = broker.wait_for("the dynamic settings of listener CONTROLLER cannot be used");
-    assert!(error.contains(SAVED), "{error}");
+    assert!(error.contains(SAVED_SETTINGS_FILE), "{error}");
 }
 
 fn plain_client(user: &str, password: &str) -> String {
@@ -330,7 +334,7 @@ fn plain_client(user: &str, password: &str) -> String {
 fn provider_reference_is_resolved_and_never_revealed() {
     let file = format!(
         "{}sasl.enabled.mechanisms=PLAIN\n\
-         {JAAS}={PLAIN} user_alice=\"a\" user_bob=\"b\";\n\
+         {JAAS_CONFIG_KEY}={PLAIN} user_alice=\"a\" user_bob=\"b\";\n\
          connection.failed.authentication.delay.ms=1\n\
          config.providers=file\n\
          config.providers.file.class=org.apache.kafka.common.config.provider.FileConfigProvider\n",
@@ -343,31 +347,29 @@ fn provider_reference_is_resolved_and_never_revealed() {
         write(&node, "secrets", "carol=hunter2")
     );
     for invalid in [
-        format!("{JAAS}={reference}"),
-        format!("{JAAS}={PLAIN} user_alice=\"a\""),
-        format!("{JAAS}={PLAIN} user_carol=\"${{vault:carol}}\";"),
+        format!("{JAAS_CONFIG_KEY}={reference}"),
+        format!("{JAAS_CONFIG_KEY}={PLAIN} user_alice=\"a\""),
+        format!("{JAAS_CONFIG_KEY}={PLAIN} user_carol=\"${{vault:carol}}\";"),
         format!("sasl.enabled.mechanisms={reference}"),
     ] {
-        let error = set(&node, &alice, &[&invalid]).expect_err(&invalid);
+        let error = set_broker_config(&node, &alice, &[&invalid]).expect_err(&invalid);
         assert!(
             error.contains("listener CLIENTS") && !error.contains("hunter2"),
             "{error}"
         );
     }
 
-    let users = format!("{JAAS}={PLAIN} user_alice=\"a\" user_carol=\"{reference}\";");
-    assert_eq!(set(&node, &alice, &[&users]), Ok(()));
+    let users = format!("{JAAS_CONFIG_KEY}={PLAIN} user_alice=\"a\" user_carol=\"{reference}\";");
+    assert_eq!(set_broker_config(&node, &alice, &[&users]), Ok(()));
     assert_eq!(node.list(&plain_client("carol", "hunter2")), Ok(()));
     assert!(node.list(&bob).is_err());
-    let saved = fs::read_to_string(node.path(SAVED)).expect("a local copy");
+    let saved = fs::read_to_string(node.path(SAVED_SETTINGS_FILE)).expect("a local copy");
     assert!(!saved.contains("hunter2"), "{saved}");
 
     // The users of the properties file do not return when the reference can no longer be resolved.
     node.kill();
     fs::remove_file(node.path("secrets")).expect("removed");
     node.restart();
-    node.wait_for(CLOSED);
+    node.wait_for(CLOSED_MESSAGE);
     assert!(node.list(&bob).is_err());
 }
-// RENAME all stranger untrusted
-// RENAME all inside internal_port

@@ -28,8 +28,7 @@ fn highwater() -> Command {
 }
 
 /// Starts a single broker with the given settings, and returns it with its address.
-// RENAME dev start_dev_broker
-fn dev(directory: &Path, settings: &[&str]) -> (ChildGuard, String) {
+fn start_dev_broker(directory: &Path, settings: &[&str]) -> (ChildGuard, String) {
     let mut command = highwater();
     command.args(["dev", "--brokers", "1", "--port", "0", "-o", "json"]);
     command.arg("--data").arg(directory);
@@ -62,12 +61,14 @@ fn responds_to_large_request(address: &str) -> bool {
 
 #[test]
 fn request_above_max_bytes_is_rejected() {
-    for (settings, is_answered) in [(&[][..], true), (&["socket.request.max.bytes=1000"], false)] {
+    for (settings, expects_response) in
+        [(&[][..], true), (&["socket.request.max.bytes=1000"], false)]
+    {
         let directory = tempfile::tempdir().expect("a directory");
-        let (_running, address) = dev(directory.path(), settings);
+        let (_running, address) = start_dev_broker(directory.path(), settings);
         assert_eq!(
             responds_to_large_request(&address),
-            is_answered,
+            expects_response,
             "{settings:?}"
         );
     }
@@ -76,7 +77,7 @@ fn request_above_max_bytes_is_rejected() {
 #[test]
 fn idle_connection_is_closed_after_max_idle_time() {
     let directory = tempfile::tempdir().expect("a directory");
-    let (_running, address) = dev(directory.path(), &["connections.max.idle.ms=300"]);
+    let (_running, address) = start_dev_broker(directory.path(), &["connections.max.idle.ms=300"]);
     let mut stream = TcpStream::connect(&address).expect("it listens");
     // The default idle timeout is ten minutes.
     assert_eq!(stream.read(&mut [0; 1]).expect("closed cleanly"), 0);
@@ -223,4 +224,3 @@ fn zookeeper_client_offers_only_enabled_tls_versions() {
         assert!(has, "{line}: {extension:?} is not in {hello:?}");
     }
 }
-// RENAME all is_answered expects_response

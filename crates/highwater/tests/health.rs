@@ -48,8 +48,7 @@ fn run(node: &Node, arguments: &str, input: &str) -> (i32, String) {
 }
 
 /// Repeats a command until its output contains `expected`.
-// RENAME until_printed run_until_output_contains
-fn until_printed(node: &Node, arguments: &str, expected: &str) -> (i32, String) {
+fn run_until_output_contains(node: &Node, arguments: &str, expected: &str) -> (i32, String) {
     let mut result = run(node, arguments, "");
     for _ in 0..ATTEMPTS {
         if result.1.contains(expected) {
@@ -61,8 +60,7 @@ fn until_printed(node: &Node, arguments: &str, expected: &str) -> (i32, String) 
 }
 
 /// Writes one record to each of three segments of `orders-0`, and shuts the node down cleanly.
-// RENAME three_segments write_three_segments
-fn three_segments(data: &Path) -> Vec<PathBuf> {
+fn write_three_segments(data: &Path) -> Vec<PathBuf> {
     let node = single_node(data);
     let create = "topic create orders --partitions 1 --config segment.bytes=1048576";
     assert_eq!(run(&node, create, "").0, 0);
@@ -70,7 +68,7 @@ fn three_segments(data: &Path) -> Vec<PathBuf> {
         let (code, text) = run(&node, "produce orders", &"x".repeat(600_000));
         assert_eq!(code, 0, "{text}");
     }
-    until_printed(&node, "cluster health", "is healthy");
+    run_until_output_contains(&node, "cluster health", "is healthy");
     node.stop(Signal::TERM);
     let segment = |base| data.join(format!("orders-0/{base:020}.log"));
     (0..3).map(segment).collect()
@@ -99,26 +97,27 @@ fn dead_controllers_are_reported() {
         |(id, port)| start(id, "controller", &format!("CONTROLLER://127.0.0.1:{port}"));
     let mut controllers: Vec<Node> = (1..).zip(ports).map(controller).collect();
     let broker = wait_until_ready(start(4, "broker", "PLAINTEXT://127.0.0.1:0"));
-    until_printed(&broker, "cluster health", "is healthy");
+    run_until_output_contains(&broker, "cluster health", "is healthy");
 
     drop(controllers.pop());
-    let (code, text) = until_printed(&broker, "cluster health", "silent: controller 3");
+    let (code, text) = run_until_output_contains(&broker, "cluster health", "silent: controller 3");
     assert_eq!(code, 1, "{text}");
-    until_printed(
+    run_until_output_contains(
         &broker,
         "cluster health",
         "Controller failures tolerated: 0",
     );
 
     drop(controllers.pop());
-    let (code, text) = until_printed(&broker, "cluster health", "no controller is active");
+    let (code, text) =
+        run_until_output_contains(&broker, "cluster health", "no controller is active");
     assert_eq!(code, 1, "{text}");
     let (code, text) = run(&broker, "cluster describe", "");
     assert!(text.contains("there is no active controller"), "{text}");
     assert_eq!(code, 0, "{text}");
 
     controllers.extend([(2, ports[1]), (3, ports[2])].map(controller));
-    let (code, text) = until_printed(&broker, "cluster health", "is healthy");
+    let (code, text) = run_until_output_contains(&broker, "cluster health", "is healthy");
     assert!(text.contains("Controller failures tolerated: 1"), "{text}");
     assert_eq!(code, 0, "{text}");
 }
@@ -126,7 +125,7 @@ fn dead_controllers_are_reported() {
 #[test]
 fn lost_segment_of_the_only_replica_is_reported() {
     let data = tempfile::tempdir().expect("a directory");
-    fs::remove_file(&three_segments(data.path())[1]).expect("removed");
+    fs::remove_file(&write_three_segments(data.path())[1]).expect("removed");
     let node = single_node(data.path());
     let (code, text) = run(&node, "cluster health", "");
     let finding = "corrupt: orders-0 on broker 1; offsets 1 to 1 are corrupt or missing";
@@ -144,7 +143,7 @@ fn lost_segment_of_the_only_replica_is_reported() {
 #[test]
 fn leader_that_rejects_writes_is_reported() {
     let data = tempfile::tempdir().expect("a directory");
-    let active = &three_segments(data.path())[2];
+    let active = &write_three_segments(data.path())[2];
     let mut bytes = fs::read(active).expect("read");
     // Corrupt the magic byte. A cleanly closed log is not read until the first append.
     bytes[16] = 0x7f;

@@ -67,7 +67,7 @@ fn node_with_partitions() -> Node {
         &PARTITIONS.to_string(),
     ];
     node.run("", &create).expect("a topic");
-    let all = fetch_of(&(0..PARTITIONS).collect());
+    let all = fetch_request(&(0..PARTITIONS).collect());
     let leads_all = |_| {
         let partitions = call(&node, &all).responses.remove(0).partitions;
         partitions.iter().all(|it| it.error_code == 0)
@@ -76,8 +76,7 @@ fn node_with_partitions() -> Node {
     node
 }
 
-// RENAME fetch_of fetch_request
-fn fetch_of(partitions: &BTreeSet<i32>) -> FetchRequest {
+fn fetch_request(partitions: &BTreeSet<i32>) -> FetchRequest {
     let from_start = |partition: &i32| FetchPartition {
         partition: *partition,
         partition_max_bytes: 1 << 20,
@@ -122,10 +121,14 @@ fn fetch_of_all_partitions_does_not_exhaust_file_descriptors() {
     let node = node_with_partitions();
     let record = write_to_all(&node, 5000);
     node.limit_open_files(OPEN_FILES);
-    let mut left: BTreeSet<i32> = (0..PARTITIONS).collect();
+    let mut remaining: BTreeSet<i32> = (0..PARTITIONS).collect();
     // The records total 2 MB, and one response copies at most 1 MiB.
     for is_last in [false, true] {
-        for read in call(&node, &fetch_of(&left)).responses.remove(0).partitions {
+        for read in call(&node, &fetch_request(&remaining))
+            .responses
+            .remove(0)
+            .partitions
+        {
             assert_eq!(read.error_code, 0, "partition {}", read.partition_index);
             let bytes = read
                 .records
@@ -133,10 +136,10 @@ fn fetch_of_all_partitions_does_not_exhaust_file_descriptors() {
                 .into_bytes()
                 .expect("in memory");
             if bytes.ends_with(&record) {
-                left.remove(&read.partition_index);
+                remaining.remove(&read.partition_index);
             }
         }
-        assert_eq!(left.is_empty(), is_last, "{left:?}");
+        assert_eq!(remaining.is_empty(), is_last, "{remaining:?}");
     }
 }
 
@@ -144,7 +147,7 @@ fn fetch_of_all_partitions_does_not_exhaust_file_descriptors() {
 fn stalled_consumers_do_not_exhaust_file_descriptors() {
     let node = node_with_partitions();
     let record = write_to_all(&node, 80_000);
-    let fetch_eight = |first| send(&node, &fetch_of(&(first..first + 8).collect()));
+    let fetch_eight = |first| send(&node, &fetch_request(&(first..first + 8).collect()));
     let stalled: Vec<_> = (0..PARTITIONS).step_by(8).map(fetch_eight).collect();
     let open = node.open_files();
     assert!(open < OPEN_FILES, "{open} files are open");
@@ -160,4 +163,3 @@ fn stalled_consumers_do_not_exhaust_file_descriptors() {
         }
     }
 }
-// RENAME all left remaining

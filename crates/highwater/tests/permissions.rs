@@ -21,8 +21,7 @@ fn ca() -> Ca {
 }
 
 /// Returns a PEM key and certificate with the common name `name`.
-// RENAME signed issue_certificate
-fn signed(ca: &Ca, name: &str) -> String {
+fn issue_certificate(ca: &Ca, name: &str) -> String {
     let hosts = vec!["127.0.0.1".to_owned()];
     let mut params = CertificateParams::new(hosts).expect("parameters");
     params.distinguished_name = DistinguishedName::new();
@@ -50,28 +49,28 @@ impl Drop for Node {
 }
 
 impl Node {
-    fn start(more: &str) -> Self {
+    fn start(extra_settings: &str) -> Self {
         let (dir, ca) = (tempfile::tempdir().expect("a directory"), ca());
         let write = |name: &str, text: &str| {
             let path = dir.path().join(name);
             fs::write(&path, text).expect("written");
             path.display().to_string()
         };
-        let (trust, own) = (
+        let (trust, key_store) = (
             write("ca.pem", &ca.pem()),
-            write("node.pem", &signed(&ca, "node")),
+            write("node.pem", &issue_certificate(&ca, "node")),
         );
         let text = format!(
             "node.id=1\n\
              listeners=CLIENTS://127.0.0.1:0\n\
              listener.security.protocol.map=CLIENTS:SSL\n\
              log.dirs={}/data\n\
-             ssl.keystore.location={own}\n\
+             ssl.keystore.location={key_store}\n\
              ssl.truststore.location={trust}\n\
              ssl.client.auth=required\n\
              authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\n\
              highwater.audit.log={}/audit.log\n\
-             {more}\n",
+             {extra_settings}\n",
             dir.path().display(),
             dir.path().display(),
         );
@@ -105,7 +104,7 @@ impl Node {
         let path = |name: &str| self.dir.path().join(name);
         let keys = path(&format!("{user}.pem"));
         if !keys.exists() {
-            fs::write(&keys, signed(&self.ca, user)).expect("written");
+            fs::write(&keys, issue_certificate(&self.ca, user)).expect("written");
         }
         let settings = path(&format!("{user}.properties"));
         let text = format!(
@@ -128,8 +127,7 @@ impl Node {
 
     /// Polls the audit log for a line that contains `expected`, since the log is written
     /// asynchronously.
-    // RENAME has_line audit_log_contains
-    fn has_line(&self, path: &Path, expected: &str) -> bool {
+    fn audit_log_contains(&self, path: &Path, expected: &str) -> bool {
         (0..1_000).any(|_| {
             let listed = self.run("admin", "acl list");
             assert!(listed.is_ok(), "{listed:?}");
@@ -153,8 +151,8 @@ fn acls_allow_and_deny_client_operations() {
     let output_of = |user, command| node.run(user, command).expect(command);
     node.assert_denied("alice", "topic create orders");
     node.assert_denied("alice", "acl add CN=alice all topic:orders");
-    let refused = r#","event":"denied","principal":"User:CN=alice","host":"127.0.0.1""#;
-    assert!(node.has_line(&node.dir.path().join("audit.log"), refused));
+    let denial = r#","event":"denied","principal":"User:CN=alice","host":"127.0.0.1""#;
+    assert!(node.audit_log_contains(&node.dir.path().join("audit.log"), denial));
     let explain = "acl explain User:CN=alice create topic:orders";
     assert!(output_of("admin", explain).starts_with("denied: no ACL is about the resource"));
 
@@ -263,13 +261,13 @@ fn audit_log_is_created_once_directory_exists_and_reopened_after_rotation() {
     ));
     node.run("admin", "topic create orders").expect("allowed");
     fs::create_dir(&dir).expect("a directory");
-    assert!(node.has_line(
+    assert!(node.audit_log_contains(
         &path,
         r#""action":"create_topic","resource":"TOPIC orders""#
     ));
     fs::rename(&path, dir.join("audit.log.1")).expect("renamed");
     node.run("admin", "topic delete orders").expect("allowed");
-    assert!(node.has_line(
+    assert!(node.audit_log_contains(
         &path,
         r#""action":"delete_topic","resource":"TOPIC orders""#
     ));
@@ -285,6 +283,3 @@ fn stopping_node_reports_audit_lines_that_it_could_not_write() {
             .any(|line| line.contains("audit lines that could not be written"))
     );
 }
-// RENAME all more extra_settings
-// RENAME all own key_store
-// RENAME all refused denial

@@ -17,20 +17,18 @@ const NOBODY: u32 = 65534;
 struct Fixture {
     dir: tempfile::TempDir,
     /// Locks and sockets that must stay open while the binary runs.
-    // RENAME held open_resources
-    held: Vec<Box<dyn std::any::Any>>,
+    open_resources: Vec<Box<dyn std::any::Any>>,
 }
 
 /// The content, permissions and modification time of every file below a directory.
-// RENAME Tree FileSnapshot
-type Tree = BTreeMap<PathBuf, (Vec<u8>, u32, SystemTime)>;
+type FileSnapshot = BTreeMap<PathBuf, (Vec<u8>, u32, SystemTime)>;
 
 impl Fixture {
     fn new() -> Self {
         let dir = tempfile::tempdir().expect("a directory");
         let fixture = Self {
             dir,
-            held: Vec::new(),
+            open_resources: Vec::new(),
         };
         fixture.chmod("", 0o777);
         fixture
@@ -55,23 +53,23 @@ impl Fixture {
 
     /// Writes a valid properties file, followed by `overrides`. `DIR` stands for the fixture's
     /// directory.
-    fn configure(&self, more: &str) {
-        let text =
-            format!("node.id=1\nlisteners=PLAINTEXT://127.0.0.1:0\nlog.dirs=DIR/data\n{more}\n");
+    fn configure(&self, overrides: &str) {
+        let text = format!(
+            "node.id=1\nlisteners=PLAINTEXT://127.0.0.1:0\nlog.dirs=DIR/data\n{overrides}\n"
+        );
         let dir = self.dir.path().display().to_string();
         self.write("server.properties", &text.replace("DIR", &dir));
     }
 
-    // RENAME tree snapshot_files
-    fn tree(&self) -> Tree {
-        let mut tree = Tree::new();
-        let mut left = vec![self.dir.path().to_owned()];
-        while let Some(path) = left.pop() {
+    fn snapshot_files(&self) -> FileSnapshot {
+        let mut tree = FileSnapshot::new();
+        let mut pending = vec![self.dir.path().to_owned()];
+        while let Some(path) = pending.pop() {
             let metadata = fs::metadata(&path).expect("there");
             let content = match metadata.is_dir() {
                 true => {
                     let entries = fs::read_dir(&path).into_iter().flatten().flatten();
-                    left.extend(entries.map(|entry| entry.path()));
+                    pending.extend(entries.map(|entry| entry.path()));
                     Vec::new()
                 }
                 false => fs::read(&path).unwrap_or_default(),
@@ -280,7 +278,7 @@ const CASES: &[Case] = &[
                 fixture.write("data/.lock", "");
                 let lock = File::open(fixture.path("data/.lock")).expect("there");
                 lock.lock().expect("free");
-                fixture.held.push(Box::new(lock));
+                fixture.open_resources.push(Box::new(lock));
             },
             &["data is in use: it is held by process", "Stop that process"],
         )
@@ -294,7 +292,7 @@ const CASES: &[Case] = &[
                 let other = TcpListener::bind("127.0.0.1:0").expect("a free port");
                 let port = other.local_addr().expect("known").port();
                 fixture.configure(&format!("listeners=PLAINTEXT://127.0.0.1:{port}"));
-                fixture.held.push(Box::new(other));
+                fixture.open_resources.push(Box::new(other));
             },
             &["another process uses this port", "ss -ltnp", "listeners"],
         )
@@ -302,11 +300,9 @@ const CASES: &[Case] = &[
 ];
 
 /// Runs a command, and returns any mismatches in its exit code or output, and any changes on disk.
-// RENAME local found exit_code
-// RENAME problems run_and_check
-fn problems(fixture: &Fixture, case: &Case, command: &[&str], code: i32) -> Vec<String> {
-    let before = fixture.tree();
-    let (found, printed) = fixture.run(command);
+fn run_and_check(fixture: &Fixture, case: &Case, command: &[&str], code: i32) -> Vec<String> {
+    let before = fixture.snapshot_files();
+    let (exit_code, printed) = fixture.run(command);
     let missing = case
         .expected
         .iter()
@@ -315,10 +311,10 @@ fn problems(fixture: &Fixture, case: &Case, command: &[&str], code: i32) -> Vec<
     let noise = ["Some(", "panicked", "Error {"];
     let noise = noise.iter().filter(|text| printed.contains(**text));
     problems.extend(noise.map(|text| format!("{text:?} is printed")));
-    if found != Some(code) {
-        problems.push(format!("the exit code is {found:?} instead of {code}"));
+    if exit_code != Some(code) {
+        problems.push(format!("the exit code is {exit_code:?} instead of {code}"));
     }
-    if fixture.tree() != before {
+    if fixture.snapshot_files() != before {
         problems.push("the disk has changed".to_owned());
     }
     match problems.is_empty() {
@@ -331,29 +327,32 @@ fn problems(fixture: &Fixture, case: &Case, command: &[&str], code: i32) -> Vec<
 }
 
 #[test]
-// RENAME local found failures
 fn failed_start_reports_cause_and_changes_nothing() {
-    let mut found = Vec::new();
+    let mut failures = Vec::new();
     for case in CASES {
         let mut fixture = Fixture::new();
         (case.prepare)(&mut fixture);
         let file = fixture.path("server.properties").display().to_string();
-        found.extend(problems(&fixture, case, &["server", &file], case.code));
+        failures.extend(run_and_check(&fixture, case, &["server", &file], case.code));
         if case.fails_config_check {
-            found.extend(problems(&fixture, case, &["config", "check", &file], 2));
+            failures.extend(run_and_check(
+                &fixture,
+                case,
+                &["config", "check", &file],
+                2,
+            ));
         }
         // Restore the permissions so that the directory can be removed.
         if fixture.path("data").is_dir() {
             fixture.chmod("data", 0o755);
         }
     }
-    assert!(found.is_empty(), "{}", found.join("\n"));
+    assert!(failures.is_empty(), "{}", failures.join("\n"));
 }
 
 /// A script that mounts and fills a small tmpfs, and lists its content before and after starting
 /// the node.
-// RENAME ON_A_FULL_VOLUME FULL_VOLUME_SCRIPT
-const ON_A_FULL_VOLUME: &str = "mount -t tmpfs -o size=64k tmpfs \"$2\" && { dd if=/dev/zero \
+const FULL_VOLUME_SCRIPT: &str = "mount -t tmpfs -o size=64k tmpfs \"$2\" && { dd if=/dev/zero \
                                 of=\"$2/file\" 2>/dev/null; ls -lA \"$2\"; \"$0\" server \"$1\" \
                                 2>&1; echo \"exit code $?\"; ls -lA \"$2\"; }";
 
@@ -368,7 +367,7 @@ fn start_on_full_volume_reports_it_and_writes_nothing() {
     let binary = env!("CARGO_BIN_EXE_highwater");
     let output = Command::new("unshare")
         .args(["--user", "--map-root-user", "--mount"])
-        .args(["sh", "-c", ON_A_FULL_VOLUME, binary, &file, &data])
+        .args(["sh", "-c", FULL_VOLUME_SCRIPT, binary, &file, &data])
         .output()
         .expect("util-linux is installed");
     let printed = String::from_utf8_lossy(&output.stdout);
@@ -383,5 +382,3 @@ fn start_on_full_volume_reports_it_and_writes_nothing() {
         "{printed}"
     );
 }
-// RENAME all more overrides
-// RENAME all left pending

@@ -64,31 +64,28 @@ impl Cluster {
         child.wait_with_output().expect("it ends")
     }
 
-    // RENAME code exit_code
-    fn code(&self, arguments: &str) -> Option<i32> {
+    fn exit_code(&self, arguments: &str) -> Option<i32> {
         self.run(arguments).status.code()
     }
 
-    // RENAME is_clean has_clean_shutdown_file
-    fn is_clean(&self) -> bool {
+    fn has_clean_shutdown_file(&self) -> bool {
         self.directory.join(CLEAN_SHUTDOWN_FILE).exists()
     }
 }
 
 /// Starts `highwater dev`, reads its first line of output, and closes the pipe.
-// RENAME dev start_dev_cluster
-fn dev(directory: &Path, more: &[&str]) -> (ChildGuard, Cluster) {
+fn start_dev_cluster(directory: &Path, extra_arguments: &[&str]) -> (ChildGuard, Cluster) {
     let mut command = highwater();
     command.args(["dev", "--brokers", "1", "--port", "0", "-o", "json"]);
-    command.arg("--data").arg(directory).args(more);
+    command.arg("--data").arg(directory).args(extra_arguments);
     let mut dev = ChildGuard::start(command.stdin(Stdio::null()).stdout(Stdio::piped()));
     let stdout = dev.0.stdout.take().expect("piped");
     let mut line = String::new();
     BufReader::new(stdout).read_line(&mut line).expect("a line");
-    let reported: Value = serde_json::from_str(&line).expect("JSON");
-    let bootstrap = reported["bootstrap_servers"].as_str().expect("addresses");
-    assert_eq!(reported["brokers"][0]["address"], bootstrap);
-    assert_ne!(reported["brokers"][0]["process"], reported["process"]);
+    let details: Value = serde_json::from_str(&line).expect("JSON");
+    let bootstrap = details["bootstrap_servers"].as_str().expect("addresses");
+    assert_eq!(details["brokers"][0]["address"], bootstrap);
+    assert_ne!(details["brokers"][0]["process"], details["process"]);
     let cluster = Cluster {
         directory: directory.to_owned(),
         bootstrap: bootstrap.to_owned(),
@@ -99,10 +96,10 @@ fn dev(directory: &Path, more: &[&str]) -> (ChildGuard, Cluster) {
 #[test]
 fn node_survives_closed_pipes_and_shuts_down_cleanly_on_sighup() {
     let directory = tempfile::tempdir().expect("a directory");
-    let (dev, cluster) = dev(directory.path(), &[]);
-    assert_eq!(cluster.code("topic create orders"), Some(0));
+    let (dev, cluster) = start_dev_cluster(directory.path(), &[]);
+    assert_eq!(cluster.exit_code("topic create orders"), Some(0));
     assert_eq!(dev.hang_up().code(), Some(0));
-    assert!(cluster.is_clean());
+    assert!(cluster.has_clean_shutdown_file());
 
     // Restart the node with its standard error closed.
     let mut command = highwater();
@@ -111,12 +108,12 @@ fn node_survives_closed_pipes_and_shuts_down_cleanly_on_sighup() {
     command.env("HIGHWATER_LOG", "debug").stdin(Stdio::null());
     let mut node = ChildGuard::start(command.stdout(Stdio::null()).stderr(Stdio::piped()));
     drop(node.0.stderr.take());
-    let mut starts = (0..1000).map(|_| cluster.code("topic describe orders"));
+    let mut starts = (0..1000).map(|_| cluster.exit_code("topic describe orders"));
     assert!(starts.any(|code| code == Some(0)), "it serves");
-    assert!(!cluster.is_clean());
-    assert_eq!(cluster.code("topic create more"), Some(0));
+    assert!(!cluster.has_clean_shutdown_file());
+    assert_eq!(cluster.exit_code("topic create more"), Some(0));
     assert_eq!(node.hang_up().code(), Some(0));
-    assert!(cluster.is_clean());
+    assert!(cluster.has_clean_shutdown_file());
 }
 
 #[test]
@@ -146,7 +143,7 @@ fn normal_start_and_stop_log_each_step_once_without_warnings() {
         directory: directory.path().to_owned(),
         bootstrap,
     };
-    assert_eq!(cluster.code("topic list"), Some(0));
+    assert_eq!(cluster.exit_code("topic list"), Some(0));
     assert_eq!(node.hang_up().code(), Some(0));
     lines.extend(std::iter::from_fn(next));
     let count = |text: &str| lines.iter().filter(|line| line.contains(text)).count();
@@ -165,8 +162,11 @@ fn normal_start_and_stop_log_each_step_once_without_warnings() {
 #[test]
 fn unknown_topic_gives_exit_code_3_and_consumer_commits_only_printed_records() {
     let directory = tempfile::tempdir().expect("a directory");
-    let (_dev, cluster) = dev(directory.path(), &[]);
-    assert_eq!(cluster.code("topic create orders --partitions 1"), Some(0));
+    let (_dev, cluster) = start_dev_cluster(directory.path(), &[]);
+    assert_eq!(
+        cluster.exit_code("topic create orders --partitions 1"),
+        Some(0)
+    );
 
     for unknown in [
         "topic describe nope",
@@ -219,8 +219,11 @@ fn unknown_topic_gives_exit_code_3_and_consumer_commits_only_printed_records() {
 fn metric_names_match_kafka_dashboards() {
     let directory = tempfile::tempdir().expect("a directory");
     let metrics = ["--override", "highwater.metrics.listener=127.0.0.1:0"];
-    let (_dev, cluster) = dev(directory.path(), &metrics);
-    assert_eq!(cluster.code("topic create orders --partitions 1"), Some(0));
+    let (_dev, cluster) = start_dev_cluster(directory.path(), &metrics);
+    assert_eq!(
+        cluster.exit_code("topic create orders --partitions 1"),
+        Some(0)
+    );
     let produced = cluster.run_with("produce orders", b"one\ntwo\nthree\n");
     assert_eq!(produced.status.code(), Some(0));
     let read = "consume orders --group billing --from-beginning --exit-at-end";
@@ -242,20 +245,21 @@ fn metric_names_match_kafka_dashboards() {
         let value = values.next().unwrap_or_else(|| panic!("{series}: {text}"));
         value.trim().parse().expect("a number")
     };
-    let of_topic = |name: &str| {
+    let topic_metric = |name: &str| {
         value(&format!(
             "kafka_server_brokertopicmetrics_{name}_total{{topic=\"orders\"}}"
         ))
     };
-    assert!((of_topic("messagesin") - 3.0).abs() < 0.1);
-    assert!(of_topic("bytesin") > 0.0 && of_topic("bytesout") >= of_topic("bytesin"));
-    assert!(of_topic("totalproducerequests") > 0.0 && of_topic("totalfetchrequests") > 0.0);
-    assert!(of_topic("failedproducerequests") + of_topic("failedfetchrequests") < 0.1);
-    let of_partition = |name: &str| value(&format!("{name}{{topic=\"orders\",partition=\"0\"}}"));
-    assert!((of_partition("kafka_log_log_size") - of_topic("bytesin")).abs() < 0.1);
-    assert!((of_partition("kafka_cluster_partition_replicascount") - 1.0).abs() < 0.1);
-    assert!((of_partition("kafka_cluster_partition_atminisr") - 1.0).abs() < 0.1);
-    assert!(of_partition("kafka_cluster_partition_underminisr").abs() < 0.1);
+    assert!((topic_metric("messagesin") - 3.0).abs() < 0.1);
+    assert!(topic_metric("bytesin") > 0.0 && topic_metric("bytesout") >= topic_metric("bytesin"));
+    assert!(topic_metric("totalproducerequests") > 0.0 && topic_metric("totalfetchrequests") > 0.0);
+    assert!(topic_metric("failedproducerequests") + topic_metric("failedfetchrequests") < 0.1);
+    let partition_metric =
+        |name: &str| value(&format!("{name}{{topic=\"orders\",partition=\"0\"}}"));
+    assert!((partition_metric("kafka_log_log_size") - topic_metric("bytesin")).abs() < 0.1);
+    assert!((partition_metric("kafka_cluster_partition_replicascount") - 1.0).abs() < 0.1);
+    assert!((partition_metric("kafka_cluster_partition_atminisr") - 1.0).abs() < 0.1);
+    assert!(partition_metric("kafka_cluster_partition_underminisr").abs() < 0.1);
     let clients = "kafka_server_socket_server_metrics_connection_count{listener=\"PLAINTEXT\"}";
     assert!(value(clients) >= 0.0);
     let time = "kafka_network_requestmetrics_totaltimems{request=\"Produce\",quantile=\"0.99\"}";
@@ -285,18 +289,14 @@ fn failed_dev_cluster_keeps_logs_until_next_start() {
             .output()
             .expect("it runs");
         assert!(!output.status.success());
-        let left = std::fs::read_dir(temporary.path())
+        let remaining = std::fs::read_dir(temporary.path())
             .expect("listed")
             .flatten();
         assert_eq!(
-            left.filter(|it| it.path().join("broker-1/log").is_file())
+            remaining
+                .filter(|it| it.path().join("broker-1/log").is_file())
                 .count(),
             1
         );
     }
 }
-// RENAME all more extra_arguments
-// RENAME all reported details
-// RENAME all of_topic topic_metric
-// RENAME all of_partition partition_metric
-// RENAME all left remaining

@@ -16,8 +16,7 @@ const PLAIN: &str = "org.apache.kafka.common.security.plain.PlainLoginModule req
 const SCRAM: &str = "org.apache.kafka.common.security.scram.ScramLoginModule required";
 
 /// Returns the settings of a client that authenticates with a password.
-// RENAME login sasl_client_settings
-fn login(encryption: &str, mechanism: &str, password: &str) -> String {
+fn sasl_client_settings(encryption: &str, mechanism: &str, password: &str) -> String {
     let (module, user) = match mechanism {
         "PLAIN" => (PLAIN, "alice"),
         _ => (SCRAM, "node"),
@@ -31,7 +30,7 @@ fn login(encryption: &str, mechanism: &str, password: &str) -> String {
 
 #[test]
 fn plain_accepts_only_valid_credentials() {
-    let known = ca("Known");
+    let trusted_ca = ca("Known");
     let users = format!(
         "listener.security.protocol.map=CLIENTS:SASL_SSL\n\
          sasl.enabled.mechanisms=PLAIN\n\
@@ -41,30 +40,36 @@ fn plain_accepts_only_valid_credentials() {
          connection.failed.authentication.delay.ms=1\n\
          connections.max.reauth.ms=600000"
     );
-    let mut node = Node::start(&signed(&known, &["127.0.0.1"], 2100), &users);
-    let trusts = trusting(&node, "known.pem", &known.pem());
-    assert_eq!(node.list(&login(&trusts, "PLAIN", "hunter2")), Ok(()));
-    let wrong = login(&trusts, "PLAIN", "hunter3");
+    let mut node = Node::start(&signed(&trusted_ca, &["127.0.0.1"], 2100), &users);
+    let client_settings = trusting(&node, "known.pem", &trusted_ca.pem());
+    assert_eq!(
+        node.list(&sasl_client_settings(&client_settings, "PLAIN", "hunter2")),
+        Ok(())
+    );
+    let wrong = sasl_client_settings(&client_settings, "PLAIN", "hunter3");
     assert_rejected(node.list(&wrong), "Invalid username or password");
     let message = node.wait_for("login failed");
     assert!(
         message.contains("alice") && !message.contains("hunter"),
         "{message}"
     );
-    let scram = login(&trusts, "SCRAM-SHA-512", "hunter2");
+    let scram = sasl_client_settings(&client_settings, "SCRAM-SHA-512", "hunter2");
     assert_rejected(node.list(&scram), "the listener has PLAIN");
-    assert!(node.list(&trusts).is_err(), "without a login");
+    assert!(node.list(&client_settings).is_err(), "without a login");
     node.wait_for("before it logged in");
     let long = "x".repeat(3000);
-    assert!(node.list(&login(&trusts, "PLAIN", &long)).is_err());
+    assert!(
+        node.list(&sasl_client_settings(&client_settings, "PLAIN", &long))
+            .is_err()
+    );
     node.wait_for("sasl.server.max.receive.size");
 }
 
 #[test]
 fn nodes_authenticate_to_each_other_with_scram() {
-    let known = ca("Known");
+    let trusted_ca = ca("Known");
     let trust = tempfile::NamedTempFile::new().expect("a file");
-    std::fs::write(trust.path(), known.pem()).expect("written");
+    std::fs::write(trust.path(), trusted_ca.pem()).expect("written");
     let controller = free_port();
     let node = |id: u16, roles: &str, listener: &str, password: &str| {
         let user = format!("{SCRAM} username=\"node\" password=\"{password}\";");
@@ -86,27 +91,30 @@ fn nodes_authenticate_to_each_other_with_scram() {
             trust.path().display()
         )
     };
-    let own = signed(&known, &["127.0.0.1"], 2100);
+    let key_store = signed(&trusted_ca, &["127.0.0.1"], 2100);
     let listener = format!(",CONTROLLER://127.0.0.1:{controller}");
-    let first = Node::start(&own, &node(1, "broker,controller", &listener, "hunter2"));
-    let _second = Node::start(&own, &node(2, "broker", "", "hunter2"));
-    let client = trusting(&first, "known.pem", &known.pem());
-    let client = login(&client, "SCRAM-SHA-256", "hunter2");
+    let first = Node::start(
+        &key_store,
+        &node(1, "broker,controller", &listener, "hunter2"),
+    );
+    let _second = Node::start(&key_store, &node(2, "broker", "", "hunter2"));
+    let client = trusting(&first, "known.pem", &trusted_ca.pem());
+    let client = sasl_client_settings(&client, "SCRAM-SHA-256", "hunter2");
     let create = ["topic", "create", "orders", "--replication-factor", "2"];
     assert_eq!(first.run(&client, &create), Ok(()));
     assert_eq!(first.run(&client, &["cluster", "health"]), Ok(()));
 
-    let mut stranger = Node::spawn(&own, &node(3, "broker", "", "hunter3"));
-    let message = stranger.wait_for("cannot log in at node");
+    let mut unauthenticated = Node::spawn(&key_store, &node(3, "broker", "", "hunter3"));
+    let message = unauthenticated.wait_for("cannot log in at node");
     assert!(message.contains("invalid credentials"), "{message}");
     assert!(!message.contains("hunter"), "{message}");
 }
 
 #[test]
 fn principal_mapping_rules_and_config_providers_are_applied() {
-    let known = ca("Known");
+    let trusted_ca = ca("Known");
     let trust = tempfile::NamedTempFile::new().expect("a file");
-    std::fs::write(trust.path(), known.pem()).expect("written");
+    std::fs::write(trust.path(), trusted_ca.pem()).expect("written");
     let secrets = tempfile::NamedTempFile::new().expect("a file");
     std::fs::write(secrets.path(), "trust=none.pem\n").expect("written");
     let settings = format!(
@@ -117,16 +125,16 @@ fn principal_mapping_rules_and_config_providers_are_applied() {
          config.providers.secrets.class=org.apache.kafka.common.config.provider.FileConfigProvider",
         secrets.path().display()
     );
-    let own = signed(&known, &["127.0.0.1"], 2100);
-    Node::spawn(&own, &settings).wait_for("ssl.truststore.location=none.pem");
+    let key_store = signed(&trusted_ca, &["127.0.0.1"], 2100);
+    Node::spawn(&key_store, &settings).wait_for("ssl.truststore.location=none.pem");
     let path = trust.path().display();
     std::fs::write(secrets.path(), format!("trust={path}\n")).expect("written");
-    let mut node = Node::start(&own, &settings);
-    let trusts = trusting(&node, "known.pem", &known.pem());
+    let mut node = Node::start(&key_store, &settings);
+    let client_settings = trusting(&node, "known.pem", &trusted_ca.pem());
     let with_name = |name: &str| {
         let key = node.path(&format!("{name}.pem"));
-        std::fs::write(&key, named(&known, name)).expect("written");
-        format!("{trusts}ssl.keystore.location={}\n", key.display())
+        std::fs::write(&key, named(&trusted_ca, name)).expect("written");
+        format!("{client_settings}ssl.keystore.location={}\n", key.display())
     };
     let (alice, bob) = (with_name("alice"), with_name("bob"));
     assert_eq!(node.list(&alice), Ok(()));
@@ -137,7 +145,7 @@ fn principal_mapping_rules_and_config_providers_are_applied() {
 /// Uses typical Kafka properties files, with only the hosts, ports and paths adapted.
 #[test]
 fn secured_kafka_properties_files_start_unchanged() {
-    let known = ca("Known");
+    let trusted_ca = ca("Known");
     let files = [
         include_str!("secured/scram.properties"),
         include_str!("secured/plain.properties"),
@@ -148,8 +156,11 @@ fn secured_kafka_properties_files_start_unchanged() {
         let secrets = dir.path().join("etc/kafka/secrets");
         std::fs::create_dir_all(&secrets).expect("created");
         for (name, text) in [
-            ("kafka-1.keystore.jks", signed(&known, &["127.0.0.1"], 2100)),
-            ("kafka.truststore.jks", known.pem()),
+            (
+                "kafka-1.keystore.jks",
+                signed(&trusted_ca, &["127.0.0.1"], 2100),
+            ),
+            ("kafka.truststore.jks", trusted_ca.pem()),
             (
                 "passwords.properties",
                 "keystore=a\ntruststore=b\n".to_owned(),
@@ -228,7 +239,3 @@ fn clients_of_every_version_create_and_describe_delegation_tokens() {
         );
     }
 }
-// RENAME all known trusted_ca
-// RENAME all trusts client_settings
-// RENAME all own key_store
-// RENAME all stranger unauthenticated

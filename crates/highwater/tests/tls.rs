@@ -15,49 +15,56 @@ use rustix::fs::{CWD, FileType, Mode, mknodat};
 
 #[test]
 fn client_verifies_listener_certificate_before_and_after_replacement() {
-    let (known, other) = (ca("Known"), ca("Other"));
-    let mut node = Node::start(&signed(&known, &["127.0.0.1"], 2100), "");
-    let trusts = trusting(&node, "known.pem", &known.pem());
-    assert_eq!(node.list(&trusts), Ok(()));
+    let (trusted_ca, other) = (ca("Known"), ca("Other"));
+    let mut node = Node::start(&signed(&trusted_ca, &["127.0.0.1"], 2100), "");
+    let trusting_client = trusting(&node, "known.pem", &trusted_ca.pem());
+    assert_eq!(node.list(&trusting_client), Ok(()));
 
-    let distrusts = trusting(&node, "other.pem", &other.pem());
-    assert_rejected(node.list(&distrusts), "is not trusted");
+    let distrusting_client = trusting(&node, "other.pem", &other.pem());
+    assert_rejected(node.list(&distrusting_client), "is not trusted");
     node.wait_for("refused the certificate of this listener");
     assert_rejected(
         node.list("security.protocol=PLAINTEXT\n"),
         "If the listener has TLS",
     );
     node.wait_for("does not speak TLS");
-    assert_eq!(node.list(&trusts), Ok(()), "other clients are unaffected");
+    assert_eq!(
+        node.list(&trusting_client),
+        Ok(()),
+        "other clients are unaffected"
+    );
 
     // A new certificate applies without a restart. An unusable file is ignored.
     fs::write(node.path("node.pem"), "nothing").expect("written");
     node.wait_for("keeps the previous content of a store");
-    assert_eq!(node.list(&trusts), Ok(()));
+    assert_eq!(node.list(&trusting_client), Ok(()));
     fs::write(node.path("node.pem"), signed(&other, &["127.0.0.1"], 2100)).expect("written");
     node.wait_for("uses its new certificates");
-    assert_eq!(node.list(&distrusts), Ok(()));
-    assert_rejected(node.list(&trusts), "is not trusted");
+    assert_eq!(node.list(&distrusting_client), Ok(()));
+    assert_rejected(node.list(&trusting_client), "is not trusted");
 
     // A certificate from a dynamic setting also applies without a restart.
     let changed = node.path("changed.pem");
-    fs::write(&changed, signed(&known, &["127.0.0.1"], 2100)).expect("written");
+    fs::write(&changed, signed(&trusted_ca, &["127.0.0.1"], 2100)).expect("written");
     let setting = format!("ssl.keystore.location={}", changed.display());
     assert_eq!(
-        node.run(&distrusts, &["config", "set", "broker", "1", &setting]),
+        node.run(
+            &distrusting_client,
+            &["config", "set", "broker", "1", &setting]
+        ),
         Ok(())
     );
     node.wait_for("uses its new certificates");
-    assert_eq!(node.list(&trusts), Ok(()));
+    assert_eq!(node.list(&trusting_client), Ok(()));
 }
 
 #[test]
 fn tls_client_on_plaintext_listener_is_diagnosed_by_both_sides() {
-    let known = ca("Known");
+    let trusted_ca = ca("Known");
     let plain = "listener.security.protocol.map=CLIENTS:PLAINTEXT";
-    let mut node = Node::start(&signed(&known, &["127.0.0.1"], 2100), plain);
-    let trusts = trusting(&node, "known.pem", &known.pem());
-    assert_rejected(node.list(&trusts), "may not have TLS");
+    let mut node = Node::start(&signed(&trusted_ca, &["127.0.0.1"], 2100), plain);
+    let trusting_client = trusting(&node, "known.pem", &trusted_ca.pem());
+    assert_rejected(node.list(&trusting_client), "may not have TLS");
     node.wait_for("the client speaks TLS, and this listener does not");
     assert_eq!(node.list("security.protocol=PLAINTEXT\n"), Ok(()));
 }
@@ -66,22 +73,22 @@ fn tls_client_on_plaintext_listener_is_diagnosed_by_both_sides() {
 fn certificate_host_name_and_expiry_are_verified() {
     let ca = ca("Known");
     let elsewhere = Node::start(&signed(&ca, &["elsewhere.example"], 2100), "");
-    let trusts = trusting(&elsewhere, "ca.pem", &ca.pem());
-    assert_rejected(elsewhere.list(&trusts), "does not name this host");
-    let any_name = format!("{trusts}ssl.endpoint.identification.algorithm=\n");
+    let trusting_client = trusting(&elsewhere, "ca.pem", &ca.pem());
+    assert_rejected(elsewhere.list(&trusting_client), "does not name this host");
+    let any_name = format!("{trusting_client}ssl.endpoint.identification.algorithm=\n");
     assert_eq!(elsewhere.list(&any_name), Ok(()));
 
     let expired = Node::start(&signed(&ca, &["127.0.0.1"], 2001), "");
-    let trusts = trusting(&expired, "ca.pem", &ca.pem());
-    assert_rejected(expired.list(&trusts), "has expired");
+    let trusting_client = trusting(&expired, "ca.pem", &ca.pem());
+    assert_rejected(expired.list(&trusting_client), "has expired");
 }
 
 #[test]
 fn required_client_auth_accepts_only_trusted_certificates() {
-    let (known, other) = (ca("Known"), ca("Other"));
-    let own = signed(&known, &["127.0.0.1"], 2100);
+    let (trusted_ca, other) = (ca("Known"), ca("Other"));
+    let key_store = signed(&trusted_ca, &["127.0.0.1"], 2100);
     let trust = tempfile::NamedTempFile::new().expect("a file");
-    fs::write(trust.path(), known.pem()).expect("written");
+    fs::write(trust.path(), trusted_ca.pem()).expect("written");
     // The listener-specific setting overrides the global one.
     let required = format!(
         "ssl.client.auth=none\n\
@@ -89,27 +96,30 @@ fn required_client_auth_accepts_only_trusted_certificates() {
          ssl.truststore.location={}\n",
         trust.path().display()
     );
-    let mut node = Node::start(&own, &required);
-    let trusts = trusting(&node, "known.pem", &known.pem());
+    let mut node = Node::start(&key_store, &required);
+    let trusting_client = trusting(&node, "known.pem", &trusted_ca.pem());
     let with_key = |name: &str, key: &str| {
         let path = node.path(name);
         fs::write(&path, key).expect("written");
-        format!("{trusts}ssl.keystore.location={}\n", path.display())
+        format!(
+            "{trusting_client}ssl.keystore.location={}\n",
+            path.display()
+        )
     };
-    let of_known = with_key("client.pem", &signed(&known, &["client"], 2100));
-    let of_other = with_key("stranger.pem", &signed(&other, &["client"], 2100));
-    assert_eq!(node.list(&of_known), Ok(()));
-    assert!(node.list(&trusts).is_err());
+    let trusted_client = with_key("client.pem", &signed(&trusted_ca, &["client"], 2100));
+    let untrusted_client = with_key("stranger.pem", &signed(&other, &["client"], 2100));
+    assert_eq!(node.list(&trusted_client), Ok(()));
+    assert!(node.list(&trusting_client).is_err());
     node.wait_for("the client has no certificate");
-    assert!(node.list(&of_other).is_err());
+    assert!(node.list(&untrusted_client).is_err());
     node.wait_for("the certificate of the client is not trusted");
 }
 
 #[test]
 fn nodes_connect_to_each_other_over_tls() {
-    let (known, other) = (ca("Known"), ca("Other"));
+    let (trusted_ca, other) = (ca("Known"), ca("Other"));
     let trust = tempfile::NamedTempFile::new().expect("a file");
-    fs::write(trust.path(), known.pem()).expect("written");
+    fs::write(trust.path(), trusted_ca.pem()).expect("written");
     let controller = free_port();
     // Every listener requires a client certificate from the nodes' CA.
     let node = |id: u16, roles: &str, listener: &str| {
@@ -127,12 +137,15 @@ fn nodes_connect_to_each_other_over_tls() {
             trust.path().display()
         )
     };
-    let own = |ca| signed(ca, &["127.0.0.1"], 2100);
+    let key_store = |ca| signed(ca, &["127.0.0.1"], 2100);
     let listener = format!(",CONTROLLER://127.0.0.1:{controller}");
-    let first = Node::start(&own(&known), &node(1, "broker,controller", &listener));
-    let _second = Node::start(&own(&known), &node(2, "broker", ""));
+    let first = Node::start(
+        &key_store(&trusted_ca),
+        &node(1, "broker,controller", &listener),
+    );
+    let _second = Node::start(&key_store(&trusted_ca), &node(2, "broker", ""));
     let key = first.path("node.pem");
-    let client = trusting(&first, "known.pem", &known.pem());
+    let client = trusting(&first, "known.pem", &trusted_ca.pem());
     let client = format!("{client}ssl.keystore.location={}\n", key.display());
     let create = ["topic", "create", "orders", "--replication-factor", "2"];
     assert_eq!(first.run(&client, &create), Ok(()));
@@ -140,12 +153,12 @@ fn nodes_connect_to_each_other_over_tls() {
 
     // The certificate of the controller does not name localhost.
     let by_name = |id| node(id, "broker", "").replace("1@127.0.0.1", "1@localhost");
-    Node::spawn(&own(&known), &by_name(3)).wait_for("does not name this host");
+    Node::spawn(&key_store(&trusted_ca), &by_name(3)).wait_for("does not name this host");
     let any_name = format!("{}ssl.endpoint.identification.algorithm=\n", by_name(3));
-    Node::spawn(&own(&known), &any_name).wait_for("is ready for clients");
+    Node::spawn(&key_store(&trusted_ca), &any_name).wait_for("is ready for clients");
 
-    let mut stranger = Node::spawn(&own(&other), &node(4, "broker", ""));
-    stranger.wait_for("cannot connect to node");
+    let mut untrusted_node = Node::spawn(&key_store(&other), &node(4, "broker", ""));
+    untrusted_node.wait_for("cannot connect to node");
 }
 
 /// Returns a revocation list from `ca` that revokes the given serial numbers.
@@ -171,8 +184,7 @@ fn revocation_list(ca: &Ca, revoked: &[u64]) -> String {
 }
 
 /// Returns a key and certificate for 127.0.0.1, with parameters modified by `adjust`.
-// RENAME issue issue_certificate
-fn issue(ca: &Ca, adjust: impl FnOnce(&mut CertificateParams)) -> String {
+fn issue_certificate(ca: &Ca, adjust: impl FnOnce(&mut CertificateParams)) -> String {
     let mut params = CertificateParams::new(["127.0.0.1".to_owned()]).expect("parameters");
     adjust(&mut params);
     let key = KeyPair::generate().expect("a key");
@@ -191,7 +203,8 @@ fn write(dir: &Path, name: &str, text: &str) -> String {
 #[test]
 fn changed_revocation_list_applies_without_a_restart() {
     let ca = ca("Known");
-    let numbered = |number: u64| issue(&ca, |params| params.serial_number = Some(number.into()));
+    let numbered =
+        |number: u64| issue_certificate(&ca, |params| params.serial_number = Some(number.into()));
     let dir = tempfile::tempdir().expect("a directory");
     let write = |name: &str, text: &str| write(dir.path(), name, text);
     let trust = format!("ssl.truststore.location={}\n", write("ca.pem", &ca.pem()));
@@ -222,8 +235,7 @@ fn changed_revocation_list_applies_without_a_restart() {
 
 /// Creates a directory with the `server.properties` of a node that has inter-node TLS and no trust
 /// store.
-// RENAME cluster_node create_cluster_node_dir
-fn cluster_node(own: &str, more: &str) -> tempfile::TempDir {
+fn create_cluster_node_dir(key_store: &str, extra_settings: &str) -> tempfile::TempDir {
     let dir = tempfile::tempdir().expect("a directory");
     let port = free_port();
     let text = format!(
@@ -236,10 +248,10 @@ fn cluster_node(own: &str, more: &str) -> tempfile::TempDir {
          inter.broker.listener.name=CLIENTS\n\
          log.dirs={}\n\
          ssl.keystore.location={}\n\
-         {more}\n",
+         {extra_settings}\n",
         free_port(),
         dir.path().join("data").display(),
-        write(dir.path(), "node.pem", own),
+        write(dir.path(), "node.pem", key_store),
     );
     write(dir.path(), "server.properties", &text);
     dir
@@ -249,10 +261,10 @@ fn cluster_node(own: &str, more: &str) -> tempfile::TempDir {
 fn config_check_rejects_a_certificate_that_other_nodes_cannot_accept() {
     let ca = ca("Known");
     let expired = signed(&ca, &["127.0.0.1"], 2001);
-    let server_only = issue(&ca, |params| {
+    let server_only = issue_certificate(&ca, |params| {
         params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ServerAuth]
     });
-    for (own, settings, reason) in [
+    for (key_store, settings, reason) in [
         (&expired, "", Some("has expired")),
         (&server_only, "ssl.client.auth=required", Some("clientAuth")),
         (&server_only, "", None),
@@ -262,7 +274,7 @@ fn config_check_rejects_a_certificate_that_other_nodes_cannot_accept() {
             Some("contains no"),
         ),
     ] {
-        let dir = cluster_node(own, settings);
+        let dir = create_cluster_node_dir(key_store, settings);
         let trust = write(dir.path(), "ca.pem", &ca.pem());
         let mut check = Command::new(env!("CARGO_BIN_EXE_highwater"));
         check
@@ -278,15 +290,15 @@ fn config_check_rejects_a_certificate_that_other_nodes_cannot_accept() {
 
 #[test]
 fn system_trust_store_applies_only_to_outgoing_connections() {
-    let known = ca("Known");
-    let own = signed(&known, &["127.0.0.1"], 2100);
-    let required = cluster_node(&own, "ssl.client.auth=required");
-    let machine = write(required.path(), "machine.pem", &known.pem());
-    let variables = [("SSL_CERT_FILE", machine.as_str())];
+    let trusted_ca = ca("Known");
+    let key_store = signed(&trusted_ca, &["127.0.0.1"], 2100);
+    let required = create_cluster_node_dir(&key_store, "ssl.client.auth=required");
+    let system_store = write(required.path(), "machine.pem", &trusted_ca.pem());
+    let variables = [("SSL_CERT_FILE", system_store.as_str())];
     let mut rejected = Node::run_with_variables(required, &variables);
     rejected.wait_for("requires client certificates, but has no trust store");
 
-    let requested = cluster_node(&own, "ssl.client.auth=requested");
+    let requested = create_cluster_node_dir(&key_store, "ssl.client.auth=requested");
     let mut node = Node::run_with_variables(requested, &variables);
     node.wait_for("client certificates are not requested");
     let ready = node.wait_for("is ready for clients on CLIENTS://");
@@ -295,7 +307,7 @@ fn system_trust_store_applies_only_to_outgoing_connections() {
         .nth(1)
         .and_then(|rest| rest.split(',').next());
     node.address = address.expect("an address").to_owned();
-    let client = format!("security.protocol=SSL\nssl.truststore.location={machine}\n");
+    let client = format!("security.protocol=SSL\nssl.truststore.location={system_store}\n");
     assert_eq!(node.list(&client), Ok(()));
 }
 
@@ -324,7 +336,7 @@ impl Cluster {
         let controller = format!(
             "{shared}node.id=2\nprocess.roles=controller\nlisteners=CONTROLLER://127.0.0.1:{port}"
         );
-        let controller = Node::spawn(&issue(&ca, |_| ()), &controller);
+        let controller = Node::spawn(&issue_certificate(&ca, |_| ()), &controller);
         let broker = format!(
             "{shared}process.roles=broker\n\
              inter.broker.listener.name=INSIDE\n\
@@ -332,7 +344,7 @@ impl Cluster {
              {broker_settings}"
         );
         Self {
-            broker: Node::start(&issue(&ca, |_| ()), &broker),
+            broker: Node::start(&issue_certificate(&ca, |_| ()), &broker),
             _controller: controller,
             ca,
             dir,
@@ -370,7 +382,7 @@ const CRL: &str = "highwater.ssl.crl.location";
 fn dynamic_change_that_breaks_connections_between_nodes_is_rejected() {
     let cluster = Cluster::start("");
     let other = ca("Other");
-    let (other_key, other_ca) = (issue(&other, |_| ()), other.pem());
+    let (other_key, other_ca) = (issue_certificate(&other, |_| ()), other.pem());
     let both_cas = cluster.ca.pem() + &other_ca;
     let expired = signed(&cluster.ca, &["127.0.0.1"], 2001);
     let other_list = revocation_list(&other, &[]);
@@ -416,7 +428,7 @@ fn dynamic_change_of_certificate_names_must_be_allowed() {
     let settings = ["ssl.allow.dn.changes", "ssl.allow.san.changes"];
     for allowed in settings {
         let cluster = Cluster::start(&format!("{allowed}=true"));
-        let renamed = issue(&cluster.ca, |params| {
+        let renamed = issue_certificate(&cluster.ca, |params| {
             params
                 .distinguished_name
                 .push(DnType::CommonName, "renamed")
@@ -447,7 +459,7 @@ fn dynamic_change_can_replace_an_expired_certificate() {
     cluster
         .broker
         .wait_for("listener CONTROLLER uses its new certificates");
-    let set = |ca| cluster.set_files("controller", &[(KEY_STORE, &issue(ca, |_| ()))]);
+    let set = |ca| cluster.set_files("controller", &[(KEY_STORE, &issue_certificate(ca, |_| ()))]);
     let other = ca("Other");
     assert_rejected(set(&other), "issuer is unknown");
     assert_eq!(set(&cluster.ca), Ok(()));
@@ -461,10 +473,10 @@ fn failed_reload_is_retried_and_does_not_block_other_stores() {
     let trust = format!("{TRUST_STORE}={}\n", write("ca.pem", &ca.pem()));
     let crl = write("ca.crl", &revocation_list(&ca, &[]));
     let mut node = Node::start(
-        &issue(&ca, |_| ()),
+        &issue_certificate(&ca, |_| ()),
         &format!("ssl.client.auth=required\n{trust}{CRL}={crl}"),
     );
-    let key = issue(&ca, |params| params.serial_number = Some(7.into()));
+    let key = issue_certificate(&ca, |params| params.serial_number = Some(7.into()));
     let client = format!(
         "security.protocol=SSL\n{trust}{KEY_STORE}={}\n",
         write("client.pem", &key)
@@ -494,14 +506,14 @@ fn failed_reload_is_retried_and_does_not_block_other_stores() {
 #[test]
 fn hung_reload_does_not_block_a_dynamic_change() {
     let (old, new) = (ca("Old"), ca("New"));
-    let node = Node::start(&issue(&old, |_| ()), "");
+    let node = Node::start(&issue_certificate(&old, |_| ()), "");
     mknodat(CWD, node.path("pipe"), FileType::Fifo, Mode::RWXU, 0).expect("a pipe");
     fs::rename(node.path("pipe"), node.path("node.pem")).expect("renamed");
     // This returns once the node has opened the pipe. The node's read then blocks for as long as
     // the write end stays open.
     let _writer = fs::File::create(node.path("node.pem")).expect("opened");
 
-    let key = write(&node.path(""), "new.pem", &issue(&new, |_| ()));
+    let key = write(&node.path(""), "new.pem", &issue_certificate(&new, |_| ()));
     let client = trusting(&node, "old-ca.pem", &old.pem());
     let command = [
         "config",
@@ -516,12 +528,3 @@ fn hung_reload_does_not_block_a_dynamic_change() {
         Ok(())
     );
 }
-// RENAME all known trusted_ca
-// RENAME all trusts trusting_client
-// RENAME all distrusts distrusting_client
-// RENAME all of_known trusted_client
-// RENAME all of_other untrusted_client
-// RENAME all stranger untrusted_node
-// RENAME all more extra_settings
-// RENAME all own key_store
-// RENAME all machine system_store

@@ -48,18 +48,23 @@ pub enum AssemblyError {
 /// Opens the log directories and creates the components that the node's roles require.
 pub fn assemble(
     config: BrokerConfig,
-    ports: &NodeEnvironment,
+    environment: &NodeEnvironment,
 ) -> Result<NodeComponents, AssemblyError> {
-    let directories = Directories::open(&config, ports)?;
+    let directories = Directories::open(&config, environment)?;
     directories.log_recovery();
-    let (found, warnings) = (directories.summaries(), directories.warnings());
+    let (summaries, warnings) = (directories.summaries(), directories.warnings());
     let cluster_id = directories.cluster_id.clone();
     let voters = voters(&config);
-    let on_zookeeper = config.zookeeper.as_ref();
-    let controller = match (on_zookeeper, config.roles.controller) {
+    let zookeeper_config = config.zookeeper.as_ref();
+    let controller = match (zookeeper_config, config.roles.controller) {
         (Some(zookeeper), _) => {
-            let controller =
-                make_controller_on_zookeeper(&config, zookeeper, ports, &voters, &directories)?;
+            let controller = make_controller_on_zookeeper(
+                &config,
+                zookeeper,
+                environment,
+                &voters,
+                &directories,
+            )?;
             let open = directories.log_dirs.open.iter();
             let paths = open.map(|directory| directory.path().to_owned()).collect();
             controller
@@ -67,24 +72,35 @@ pub fn assemble(
                 .persist_sessions(Arc::clone(&directories.disk), paths);
             Some(controller)
         }
-        (None, true) => Some(make_controller(&config, ports, &directories, &voters)?),
+        (None, true) => Some(make_controller(
+            &config,
+            environment,
+            &directories,
+            &voters,
+        )?),
         (None, false) => None,
     };
-    let combines = on_zookeeper.is_some();
+    let shares_listeners = zookeeper_config.is_some();
     let Directories {
         log_dirs,
-        separate_metadata_dir: apart,
+        separate_metadata_dir: separate_dir,
         ..
     } = directories;
-    let mut kept = Vec::from_iter(apart);
+    let mut held_directories = Vec::from_iter(separate_dir);
     let broker = if config.roles.broker {
-        Some(make_broker(config, ports, cluster_id, log_dirs, voters)?)
+        Some(make_broker(
+            config,
+            environment,
+            cluster_id,
+            log_dirs,
+            voters,
+        )?)
     } else {
-        kept.extend(log_dirs.open);
+        held_directories.extend(log_dirs.open);
         None
     };
     let combined = match (&broker, &controller) {
-        (Some(broker), Some(controller)) if combines => Some(Arc::new(CombinedNode::new(
+        (Some(broker), Some(controller)) if shares_listeners => Some(Arc::new(CombinedNode::new(
             Arc::clone(broker),
             Arc::clone(&controller.node),
         ))),
@@ -94,8 +110,8 @@ pub fn assemble(
         broker,
         controller,
         combined,
-        held_directories: kept,
-        log_dirs: found,
+        held_directories,
+        log_dirs: summaries,
         warnings,
     })
 }
@@ -103,18 +119,12 @@ pub fn assemble(
 /// Opens the log directories as [`assemble`] does, and returns the warnings for the operator.
 pub fn open_directories(
     config: &BrokerConfig,
-    ports: &NodeEnvironment,
+    environment: &NodeEnvironment,
 ) -> Result<Vec<String>, AssemblyError> {
-    Ok(Directories::open(config, ports)?.warnings())
+    Ok(Directories::open(config, environment)?.warnings())
 }
 
 /// Returns a random UUID that is not one of the reserved values.
 pub(crate) fn random_id(entropy: &dyn Entropy) -> Uuid {
     Uuid::random(|id| entropy.fill(id))
 }
-// RENAME all ports environment
-// RENAME all found summaries
-// RENAME all apart separate_dir
-// RENAME all kept held_directories
-// RENAME all combines shares_listeners
-// RENAME all on_zookeeper zookeeper_config

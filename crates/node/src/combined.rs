@@ -40,16 +40,16 @@ impl CombinedNode {
         &self,
         now: Now,
         out: &mut Vec<Output>,
-        enter: impl FnOnce(&Broker, &mut Vec<Output>) -> T,
+        action: impl FnOnce(&Broker, &mut Vec<Output>) -> T,
     ) -> T {
         let before = out.len();
-        let result = enter(&self.broker, out);
+        let result = action(&self.broker, out);
         let stopped = out
             .iter()
             .skip(before)
             .position(|output| matches!(output, Output::Stopped));
-        if let Some(place) = stopped {
-            out.remove(before + place);
+        if let Some(index) = stopped {
+            out.remove(before + index);
             self.with_controller(now, out, |controller, out| {
                 controller.on(now, Event::Stop, out);
             });
@@ -62,23 +62,23 @@ impl CombinedNode {
         &self,
         now: Now,
         out: &mut Vec<Output>,
-        enter: impl FnOnce(&Controller, &mut Vec<Output>) -> T,
+        action: impl FnOnce(&Controller, &mut Vec<Output>) -> T,
     ) -> T {
-        let result = enter(&self.controller, out);
+        let result = action(&self.controller, out);
         let (epoch, active) = self.controller.active();
         let active_id = active.as_ref().map(|(id, _)| *id);
-        let news = {
+        let has_changed = {
             let mut reported = self.reported.lock().unwrap_or_else(PoisonError::into_inner);
-            let known = (epoch, active_id);
-            *reported != known && {
-                *reported = known;
+            let current = (epoch, active_id);
+            *reported != current && {
+                *reported = current;
                 true
             }
         };
-        if news && self.controller.is_active() {
+        if has_changed && self.controller.is_active() {
             warn_of_corrections(&self.controller.image());
         }
-        if let Some((id, endpoint)) = active.filter(|_| news) {
+        if let Some((id, endpoint)) = active.filter(|_| has_changed) {
             self.broker
                 .note_active_controller(now, Voter { id, endpoint }, out);
         }
@@ -89,17 +89,18 @@ impl CombinedNode {
     /// switching its inter-broker listener, its registration still names the old listener, but its
     /// ZooKeeper session already names the new one.
     fn is_for_brokers(&self, from: &ConnectionInfo) -> bool {
-        self.broker.is_for_brokers(from) || self.controller.is_inter_broker_listener(&from.listener)
+        self.broker.is_inter_broker_connection(from)
+            || self.controller.is_inter_broker_listener(&from.listener)
     }
 
     fn on_call_completed(
         &self,
         now: Now,
         call: CallId,
-        answer: Result<Response, CallError>,
+        result: Result<Response, CallError>,
         out: &mut Vec<Output>,
     ) {
-        let event = Event::CallCompleted(call, answer);
+        let event = Event::CallCompleted(call, result);
         if Controller::owns_call(call) {
             self.with_controller(now, out, |controller, out| controller.on(now, event, out));
         } else {
@@ -114,26 +115,26 @@ const WARNINGS_MAX: usize = 20;
 /// Describes each topic setting that Kafka 3 accepted but is now out of range, with the value that
 /// applies instead.
 fn describe_corrections(image: &Image) -> Vec<String> {
-    let mut found = Vec::new();
+    let mut corrections = Vec::new();
     for topic in image.topics().iter() {
         let name = topic.name.as_str();
         for (key, value) in image.topic_config(name).into_iter().flatten() {
             if let Some(applied) = settings::corrected_topic_value(key, value) {
-                found.push(format!(
+                corrections.push(format!(
                     "{key}={value} of topic {name} is out of range: {applied} applies"
                 ));
             }
         }
     }
-    found
+    corrections
 }
 
 fn warn_of_corrections(image: &Image) {
-    let found = describe_corrections(image);
-    for correction in found.iter().take(WARNINGS_MAX) {
+    let corrections = describe_corrections(image);
+    for correction in corrections.iter().take(WARNINGS_MAX) {
         tracing::warn!("{correction}");
     }
-    if let Some(more) = found.len().checked_sub(WARNINGS_MAX + 1) {
+    if let Some(more) = corrections.len().checked_sub(WARNINGS_MAX + 1) {
         tracing::warn!(
             "{} more topic settings are out of range, and the nearest valid values apply",
             more + 1
@@ -151,13 +152,13 @@ impl Node for CombinedNode {
         out: &mut Vec<Output>,
     ) -> Reply {
         // Before authentication, the bytes may be a SASL token that only looks like a request.
-        let has_login = from.login != AuthenticationState::Pending;
+        let is_authenticated = from.login != AuthenticationState::Pending;
         // The broker's own topic creation requests go directly to the controller. If the broker
         // forwarded them, the controller would authorize them as an anonymous client.
-        let is_own_creation =
+        let is_local_create_topics =
             from.login == AuthenticationState::OwnProcess && creates_topics(&request);
-        if has_login
-            && (is_own_creation || is_for_controller(&request))
+        if is_authenticated
+            && (is_local_create_topics || is_for_controller(&request))
             && self.is_for_brokers(from)
         {
             let from = ConnectionInfo {
@@ -176,7 +177,7 @@ impl Node for CombinedNode {
 
     fn on(&self, now: Now, event: Event, out: &mut Vec<Output>) {
         match event {
-            Event::CallCompleted(call, answer) => self.on_call_completed(now, call, answer, out),
+            Event::CallCompleted(call, result) => self.on_call_completed(now, call, result, out),
             Event::Zookeeper(_) => {
                 self.with_controller(now, out, |controller, out| controller.on(now, event, out));
             }
@@ -185,11 +186,11 @@ impl Node for CombinedNode {
                 self.with_broker(now, out, |broker, out| broker.on(now, event, out));
             }
             Event::Disconnected(connection) => {
-                let ended = || Event::Disconnected(connection);
+                let disconnected = || Event::Disconnected(connection);
                 self.with_controller(now, out, |controller, out| {
-                    controller.on(now, ended(), out);
+                    controller.on(now, disconnected(), out);
                 });
-                self.with_broker(now, out, |broker, out| broker.on(now, ended(), out));
+                self.with_broker(now, out, |broker, out| broker.on(now, disconnected(), out));
             }
         }
     }
@@ -236,12 +237,3 @@ mod tests {
         );
     }
 }
-// RENAME all place index
-// RENAME all news has_changed
-// RENAME all known current
-// RENAME all answer result
-// RENAME all found corrections
-// RENAME all enter action
-// RENAME all ended disconnected
-// RENAME all has_login is_authenticated
-// RENAME all is_own_creation is_local_create_topics

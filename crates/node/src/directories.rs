@@ -38,27 +38,37 @@ pub(crate) struct Directories {
 }
 
 impl Directories {
-    pub(crate) fn open(config: &BrokerConfig, ports: &NodeEnvironment) -> Result<Self, LogError> {
+    pub(crate) fn open(
+        config: &BrokerConfig,
+        environment: &NodeEnvironment,
+    ) -> Result<Self, LogError> {
         let open_files = usize::try_from(config.log.open_files_max).unwrap_or(usize::MAX);
-        let files = Arc::new(FileCache::new(Arc::clone(&ports.disk), open_files));
+        let files = Arc::new(FileCache::new(Arc::clone(&environment.disk), open_files));
         let disk = Arc::clone(files.disk());
-        let of_metadata = config.metadata_log_dir.clone();
+        let metadata_dir = config.metadata_log_dir.clone();
         let mut paths = config.log_dirs.iter().chain([&config.metadata_log_dir]);
-        let known = paths.find_map(|path| LogDirectory::cluster_id_at(&*ports.disk, path));
+        let stored_cluster_id =
+            paths.find_map(|path| LogDirectory::cluster_id_at(&*environment.disk, path));
         let identity = ClusterIdentity {
-            cluster_id: known.or_else(|| new_single_voter_cluster_id(config, ports)),
+            cluster_id: stored_cluster_id
+                .or_else(|| new_single_voter_cluster_id(config, environment)),
             node_id: config.node_id,
         };
-        let entropy = &*ports.entropy;
+        let entropy = &*environment.entropy;
         let log_dirs = OpenedDirectories::open(&files, entropy, &config.log_dirs, &identity)?;
-        let apart = match config.log_dirs.contains(&of_metadata) {
+        let separate_dir = match config.log_dirs.contains(&metadata_dir) {
             true => None,
-            false => Some(LogDirectory::open(files, entropy, &of_metadata, &identity)?),
+            false => Some(LogDirectory::open(
+                files,
+                entropy,
+                &metadata_dir,
+                &identity,
+            )?),
         };
         Ok(Self {
             log_dirs,
-            separate_metadata_dir: apart,
-            metadata_path: of_metadata,
+            separate_metadata_dir: separate_dir,
+            metadata_path: metadata_dir,
             cluster_id: identity.cluster_id,
             disk,
         })
@@ -66,12 +76,12 @@ impl Directories {
 
     /// Returns the highest controller epoch recorded in any directory.
     pub(crate) fn controller_epoch(&self) -> ControllerEpoch {
-        let written = self
+        let epochs = self
             .log_dirs
             .open
             .iter()
             .map(LogDirectory::controller_epoch);
-        written.max().unwrap_or(ControllerEpoch::NONE)
+        epochs.max().unwrap_or(ControllerEpoch::NONE)
     }
 
     /// Returns the problems found on disk that need an operator's attention.
@@ -123,30 +133,25 @@ impl Directories {
             let logs = listed.filter(|listed| listed.kind == DirectoryKind::Log);
             logs.map(move |listed| (listed, directory.path()))
         });
-        let (found, path) = partitions.find(|(listed, _)| listed.partition != metadata)?;
-        Some(path.join(&found.name))
+        let (entry, path) = partitions.find(|(listed, _)| listed.partition != metadata)?;
+        Some(path.join(&entry.name))
     }
 
     /// Returns the directory that holds the metadata log.
     pub(crate) fn metadata_directory(&self) -> Result<&LogDirectory, LogError> {
         match &self.separate_metadata_dir {
-            Some(apart) => Ok(apart),
+            Some(separate_dir) => Ok(separate_dir),
             None => self.log_dirs.at(&self.metadata_path),
         }
     }
 }
 
 /// Generates a cluster ID if this node is the only voter and therefore needs no agreement.
-fn new_single_voter_cluster_id(config: &BrokerConfig, ports: &NodeEnvironment) -> Option<String> {
-    let votes_alone = config.roles.controller && config.quorum.voters.len() == 1;
-    let alone = votes_alone && config.zookeeper.is_none();
-    alone.then(|| random_id(&*ports.entropy).to_string())
+fn new_single_voter_cluster_id(
+    config: &BrokerConfig,
+    environment: &NodeEnvironment,
+) -> Option<String> {
+    let is_only_voter = config.roles.controller && config.quorum.voters.len() == 1;
+    let can_generate_id = is_only_voter && config.zookeeper.is_none();
+    can_generate_id.then(|| random_id(&*environment.entropy).to_string())
 }
-// RENAME all ports environment
-// RENAME all of_metadata metadata_dir
-// RENAME all known stored_cluster_id
-// RENAME all apart separate_dir
-// RENAME all written epochs
-// RENAME all found entry
-// RENAME all votes_alone is_only_voter
-// RENAME all alone can_generate_id

@@ -18,29 +18,28 @@ use settings::{BrokerConfig, SaslConfig, Secret, SigningKeys};
 use crate::{KeyServers, NodeEnvironment};
 
 /// Writes an authentication attempt to the audit log.
-// RENAME audit log_authentication
-fn audit(report: LoginReport<'_>) {
+fn log_authentication(report: LoginReport<'_>) {
     let client = Client {
         principal: Arc::new(report.principal.clone()),
         host: Arc::clone(&report.from.host),
     };
-    let mut more: Vec<(_, &dyn Display)> = vec![
+    let mut fields: Vec<(_, &dyn Display)> = vec![
         ("listener", &report.from.listener),
         ("mechanism", &report.mechanism),
     ];
     if let Some(id) = &report.token_id {
-        more.push(("token_id", id));
+        fields.push(("token_id", id));
     }
     if let Some(reason) = &report.failure_reason {
-        more.push(("reason", reason));
+        fields.push(("reason", reason));
     }
     if report.suppressed > 0 {
-        more.push(("suppressed", &report.suppressed));
+        fields.push(("suppressed", &report.suppressed));
     }
     let line = AuditLine {
         event: report.failure_reason.map_or("login", |_| "login_refused"),
         client: &client,
-        fields: &more,
+        fields: &fields,
     };
     tracing::info!(target: AUDIT, "{line}");
 }
@@ -80,7 +79,7 @@ impl CredentialSource for BrokerCredentialSource {
     }
 
     fn on_login(&self, report: LoginReport<'_>) {
-        audit(report);
+        log_authentication(report);
     }
 }
 
@@ -126,7 +125,7 @@ impl CredentialSource for ControllerCredentialSource {
     }
 
     fn on_login(&self, report: LoginReport<'_>) {
-        audit(report);
+        log_authentication(report);
     }
 }
 
@@ -134,11 +133,11 @@ impl CredentialSource for ControllerCredentialSource {
 /// controller is reached on the inter-broker listener.
 #[must_use]
 pub fn node_credentials(config: &BrokerConfig) -> NodeCredentials {
-    let at = |listener: &String| config.sasl.get(listener)?.client_credentials.clone();
-    let brokers = at(&config.inter_broker_listener_name);
-    let named = config.controller_listener_names.first();
+    let credentials_for = |listener: &String| config.sasl.get(listener)?.client_credentials.clone();
+    let brokers = credentials_for(&config.inter_broker_listener_name);
+    let controller_listener = config.controller_listener_names.first();
     NodeCredentials {
-        controllers: named.map_or_else(|| brokers.clone(), at),
+        controllers: controller_listener.map_or_else(|| brokers.clone(), credentials_for),
         brokers,
     }
 }
@@ -153,17 +152,17 @@ fn has_sasl_listener(listeners: &BTreeMap<String, SaslConfig>) -> bool {
 pub fn guard_broker(
     node: Arc<dyn Node>,
     broker: &Arc<Broker>,
-    ports: &NodeEnvironment,
+    environment: &NodeEnvironment,
 ) -> Arc<dyn Node> {
     if !has_sasl_listener(&broker.listener_security().config().sasl) {
         return node;
     }
-    let knows = BrokerCredentialSource(Arc::clone(broker), Arc::clone(&ports.key_servers));
+    let source = BrokerCredentialSource(Arc::clone(broker), Arc::clone(&environment.key_servers));
     Arc::new(SaslGuard::new(
         node,
-        Arc::clone(&ports.entropy),
-        Readiness::Announced,
-        knows,
+        Arc::clone(&environment.entropy),
+        Readiness::OnReadyOutput,
+        source,
     ))
 }
 
@@ -174,7 +173,7 @@ pub fn guard_controller(
     controller: Arc<Controller>,
     listeners: BTreeMap<String, SaslConfig>,
     broker: Option<&Broker>,
-    ports: &NodeEnvironment,
+    environment: &NodeEnvironment,
 ) -> Arc<dyn Node> {
     if !has_sasl_listener(&listeners) {
         return controller;
@@ -183,20 +182,15 @@ pub fn guard_controller(
         Some(broker) => ControllerSasl::Dynamic(broker.listener_security()),
         None => ControllerSasl::Static(listeners),
     };
-    let knows = ControllerCredentialSource(
+    let source = ControllerCredentialSource(
         Arc::clone(&controller),
         sasl,
-        Arc::clone(&ports.key_servers),
+        Arc::clone(&environment.key_servers),
     );
     Arc::new(SaslGuard::new(
         controller,
-        Arc::clone(&ports.entropy),
+        Arc::clone(&environment.entropy),
         Readiness::Immediate,
-        knows,
+        source,
     ))
 }
-// RENAME all ports environment
-// RENAME all knows source
-// RENAME all named controller_listener
-// RENAME all at credentials_for
-// RENAME all more fields

@@ -35,9 +35,9 @@ pub struct ControllerParts {
 #[must_use]
 pub fn in_memory_controller(config: &BrokerConfig) -> Option<Endpoint> {
     let mut listeners = config.listeners.iter();
-    let listens = listeners.any(|it| config.controller_listener_names.contains(&it.name));
-    let has_one = config.roles.controller && config.zookeeper.is_none();
-    (has_one && !listens).then(|| Endpoint {
+    let has_listener = listeners.any(|it| config.controller_listener_names.contains(&it.name));
+    let has_local_controller = config.roles.controller && config.zookeeper.is_none();
+    (has_local_controller && !has_listener).then(|| Endpoint {
         host: "localhost".to_owned(),
         port: 0,
     })
@@ -65,7 +65,7 @@ pub(crate) fn metadata_partition() -> TopicPartition {
 
 pub(crate) fn make_controller(
     config: &BrokerConfig,
-    ports: &NodeEnvironment,
+    environment: &NodeEnvironment,
     directories: &Directories,
     voters: &BTreeMap<BrokerId, Endpoint>,
 ) -> Result<ControllerParts, AssemblyError> {
@@ -82,10 +82,14 @@ pub(crate) fn make_controller(
         ..LogConfig::default()
     };
     let log_config = Arc::new(log_config);
-    let (log, _) =
-        directory.open_metadata_log(&partition, CLUSTER_METADATA_ID, log_config, ports.now)?;
+    let (log, _) = directory.open_metadata_log(
+        &partition,
+        CLUSTER_METADATA_ID,
+        log_config,
+        environment.now,
+    )?;
     let proposed = cluster_id.clone();
-    let proposed = proposed.unwrap_or_else(|| random_id(&*ports.entropy).to_string());
+    let proposed = proposed.unwrap_or_else(|| random_id(&*environment.entropy).to_string());
     let settings = ControllerSettings {
         cluster_id,
         partition_directory: directories.any_partition(),
@@ -96,17 +100,27 @@ pub(crate) fn make_controller(
                 config.node_id,
                 voters.clone(),
                 directory.path().join(partition.to_string()),
-                random_id(&*ports.entropy),
+                random_id(&*environment.entropy),
                 proposed,
             ),
         )
     };
-    let (disk, entropy) = (Arc::clone(&directories.disk), Arc::clone(&ports.entropy));
-    let mut first = Vec::new();
-    let node = Controller::embedded(settings, disk, entropy, log, ports.now, &mut first)?;
+    let (disk, entropy) = (
+        Arc::clone(&directories.disk),
+        Arc::clone(&environment.entropy),
+    );
+    let mut initial_outputs = Vec::new();
+    let node = Controller::embedded(
+        settings,
+        disk,
+        entropy,
+        log,
+        environment.now,
+        &mut initial_outputs,
+    )?;
     Ok(ControllerParts {
         node: Arc::new(node),
-        initial_outputs: first,
+        initial_outputs,
     })
 }
 
@@ -141,12 +155,12 @@ fn registration_endpoints(config: &BrokerConfig) -> Vec<metadata::Endpoint> {
 pub(crate) fn make_controller_on_zookeeper(
     config: &BrokerConfig,
     zookeeper: &ZookeeperConfig,
-    ports: &NodeEnvironment,
+    environment: &NodeEnvironment,
     voters: &BTreeMap<BrokerId, Endpoint>,
     directories: &Directories,
 ) -> Result<ControllerParts, AssemblyError> {
     let cluster_id = directories.cluster_id.clone();
-    let proposed = random_id(&*ports.entropy).to_string();
+    let proposed = random_id(&*environment.entropy).to_string();
     let store = ZookeeperSettings {
         node: config.node_id,
         connection: zookeeper_client_settings(zookeeper),
@@ -163,7 +177,7 @@ pub(crate) fn make_controller_on_zookeeper(
         config.node_id,
         voters.clone(),
         config.metadata_log_dir.clone(),
-        random_id(&*ports.entropy),
+        random_id(&*environment.entropy),
         proposed,
     );
     let settings = ControllerSettings {
@@ -171,12 +185,18 @@ pub(crate) fn make_controller_on_zookeeper(
         listener_name: config.inter_broker_listener_name.as_str().into(),
         ..controller_settings(config, defaults)
     };
-    let entropy = Arc::clone(&ports.entropy);
-    let mut first = Vec::new();
-    let node = Controller::on_zookeeper(settings, store, entropy, ports.now, &mut first)?;
+    let entropy = Arc::clone(&environment.entropy);
+    let mut initial_outputs = Vec::new();
+    let node = Controller::on_zookeeper(
+        settings,
+        store,
+        entropy,
+        environment.now,
+        &mut initial_outputs,
+    )?;
     Ok(ControllerParts {
         node: Arc::new(node),
-        initial_outputs: first,
+        initial_outputs,
     })
 }
 
@@ -195,7 +215,7 @@ pub fn controller_settings(
     let listener = config.controller_listener_names.first();
     ControllerSettings {
         listener_name: listener.map_or("CONTROLLER", String::as_str).into(),
-        listener_protocol: protocol_of(config, listener),
+        listener_protocol: controller_protocol(config, listener),
         broker_session_timeout: config.session_timeout,
         quorum_election_timeout: quorum.election_timeout,
         quorum_election_backoff_max: quorum.election_backoff_max,
@@ -223,8 +243,10 @@ pub fn controller_settings(
 }
 
 /// Returns the security protocol of the controller listener, which this node may not have itself.
-// RENAME protocol_of controller_protocol
-fn protocol_of(config: &BrokerConfig, listener: Option<&String>) -> metadata::SecurityProtocol {
+fn controller_protocol(
+    config: &BrokerConfig,
+    listener: Option<&String>,
+) -> metadata::SecurityProtocol {
     let has_tls = listener.is_some_and(|name| config.tls.contains_key(name));
     let has_sasl = listener.is_some_and(|name| config.sasl.contains_key(name));
     security_protocol(match (has_tls, has_sasl) {
@@ -237,16 +259,16 @@ fn protocol_of(config: &BrokerConfig, listener: Option<&String>) -> metadata::Se
 
 pub(crate) fn make_broker(
     config: BrokerConfig,
-    ports: &NodeEnvironment,
+    environment: &NodeEnvironment,
     cluster_id: Option<String>,
     directories: OpenedDirectories,
     voters: BTreeMap<BrokerId, Endpoint>,
 ) -> Result<Arc<Broker>, StartError> {
     let voters = voters.into_iter();
     let broker = Broker::new(BrokerParts {
-        entropy: Arc::clone(&ports.entropy),
-        clock: Arc::clone(&ports.clock),
-        security: Arc::clone(&ports.security),
+        entropy: Arc::clone(&environment.entropy),
+        clock: Arc::clone(&environment.clock),
+        security: Arc::clone(&environment.security),
         endpoints: registration_endpoints(&config),
         config: Arc::new(config),
         cluster_id,
@@ -258,7 +280,3 @@ pub(crate) fn make_broker(
     });
     broker.map(Arc::new)
 }
-// RENAME all ports environment
-// RENAME all first initial_outputs
-// RENAME all has_one has_local_controller
-// RENAME all listens has_listener

@@ -35,8 +35,8 @@ pub fn zookeeper_client_settings(config: &ZookeeperConfig) -> ZookeeperClientSet
             password: login.password.clone(),
         }),
         tls: config.tls.as_ref().map(|tls| ZookeeperClientTls {
-            trust: tls.trust.clone(),
-            identity: tls.identity.clone(),
+            truststore_path: tls.trust.clone(),
+            keystore_path: tls.identity.clone(),
             verifies_host: tls.verifies_host,
             allows_1_2: tls.allows_1_2,
             allows_1_3: tls.allows_1_3,

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use bytes::Bytes;
-use conformance::harness::brokers::{Broker, Kind};
+use conformance::harness::brokers::{Broker, BrokerKind};
 use conformance::harness::process::{BackgroundProcess, Run};
 use conformance::tools::java;
 use conformance::{Failure, target};
@@ -18,24 +18,25 @@ use crate::requests::{
 };
 
 /// Applied to both brokers, so that deleted topics free their disk space quickly.
-// RENAME SETTINGS SHORT_DELETE_DELAY
-const SETTINGS: [&str; 1] = ["log.segment.delete.delay.ms=1000"];
+const SHORT_DELETE_DELAY: [&str; 1] = ["log.segment.delete.delay.ms=1000"];
 
 /// Returns the release build of Highwater, or the binary named by `HIGHWATER_BINARY`.
-pub(crate) fn highwater() -> Kind {
-    let named = std::env::var_os("HIGHWATER_BINARY");
-    Kind::Highwater(named.map_or_else(|| target().join("release/highwater"), PathBuf::from))
+pub(crate) fn highwater() -> BrokerKind {
+    let configured = std::env::var_os("HIGHWATER_BINARY");
+    BrokerKind::Highwater(
+        configured.map_or_else(|| target().join("release/highwater"), PathBuf::from),
+    )
 }
 
 /// Returns Kafka, or an error if Java is not available.
-pub(crate) fn kafka() -> Result<Kind, Failure> {
+pub(crate) fn kafka() -> Result<BrokerKind, Failure> {
     java()
-        .map(Kind::Kafka)
+        .map(BrokerKind::Kafka)
         .map_err(|missing| missing.to_string())
 }
 
-pub(crate) fn start(kind: Kind) -> Result<Broker, Failure> {
-    Broker::start(kind, &SETTINGS)
+pub(crate) fn start(kind: BrokerKind) -> Result<Broker, Failure> {
+    Broker::start(kind, &SHORT_DELETE_DELAY)
 }
 
 pub(crate) enum Server {
@@ -84,8 +85,7 @@ impl Server {
     }
 
     /// Produces `bytes` to a new topic, fetches them `passes` times, and deletes the topic.
-    // RENAME burst run_burst
-    pub(crate) fn burst(
+    pub(crate) fn run_burst(
         &self,
         topic: &str,
         batch: &Bytes,
@@ -129,10 +129,10 @@ pub(crate) fn start_floor(
         .and_then(|listener| listener.local_addr())
         .map_err(|error| error.to_string())?
         .port();
-    let words = [port.to_string(), directory.display().to_string()];
-    let running = run_self(
+    let args = [port.to_string(), directory.display().to_string()];
+    let running = spawn_self(
         directory,
-        &["floor", &words[0], &words[1], &followers.to_string()],
+        &["floor", &args[0], &args[1], &followers.to_string()],
     )?;
     let bootstrap = format!("127.0.0.1:{port}");
     for _ in 0..1000 {
@@ -145,8 +145,10 @@ pub(crate) fn start_floor(
 }
 
 /// Runs this executable in a child process that writes its output to a file in `directory`.
-// RENAME run_self spawn_self
-pub(crate) fn run_self(directory: &Path, arguments: &[&str]) -> Result<BackgroundProcess, Failure> {
+pub(crate) fn spawn_self(
+    directory: &Path,
+    arguments: &[&str],
+) -> Result<BackgroundProcess, Failure> {
     std::fs::create_dir_all(directory).map_err(|error| error.to_string())?;
     let program = std::env::current_exe().map_err(|error| error.to_string())?;
     Run::new(program)
@@ -182,5 +184,3 @@ impl Drop for Server {
         }
     }
 }
-// RENAME all named configured
-// RENAME all words args

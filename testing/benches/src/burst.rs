@@ -156,7 +156,7 @@ fn check_fetch_response(buffer: &[u8], offset: i64) -> Result<(), Failure> {
     }
     let records = partition.records.clone().unwrap_or_default();
     let bytes = records.into_bytes().map_err(|error| error.to_string())?;
-    let first = records::Batch::first(&bytes).map_err(|error| error.to_string())?;
+    let first = records::Batch::parse_first(&bytes).map_err(|error| error.to_string())?;
     if first.header().base_offset.0 == offset && bytes.len() == FETCH_BYTES {
         Ok(())
     } else {

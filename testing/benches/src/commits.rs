@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use codec::Text;
 use conformance::Failure;
 use conformance::clients::wire::Connection;
-use conformance::harness::brokers::{Broker, Kind};
+use conformance::harness::brokers::{Broker, BrokerKind};
 use protocol::ErrorCode;
 use protocol::messages::find_coordinator::FindCoordinatorRequest;
 use protocol::messages::offset_commit::{
@@ -25,8 +25,7 @@ const CLIENTS: i64 = 4;
 const MAX_IN_FLIGHT: i64 = 200;
 const TOPIC: &str = "commits";
 /// Puts all groups into one partition of `__consumer_offsets`.
-// RENAME SETTINGS SINGLE_OFFSETS_PARTITION
-const SETTINGS: [&str; 1] = ["offsets.topic.num.partitions=1"];
+const SINGLE_OFFSETS_PARTITION: [&str; 1] = ["offsets.topic.num.partitions=1"];
 /// Request versions that use topic names and carry a single group.
 const OFFSET_COMMIT_VERSION: i16 = 8;
 const OFFSET_FETCH_VERSION: i16 = 7;
@@ -39,9 +38,9 @@ pub(crate) fn run() -> Result<Vec<(String, f64)>, Failure> {
     kinds.into_iter().flatten().map(measure).collect()
 }
 
-fn measure(kind: Kind) -> Result<(String, f64), Failure> {
+fn measure(kind: BrokerKind) -> Result<(String, f64), Failure> {
     let name = kind.name();
-    let mut broker = Broker::start(kind, &SETTINGS)?;
+    let mut broker = Broker::start(kind, &SINGLE_OFFSETS_PARTITION)?;
     let bootstrap = broker.bootstrap();
     create_topic(&bootstrap, TOPIC, 1, &batch())?;
     find_coordinator(&bootstrap)?;
@@ -51,16 +50,16 @@ fn measure(kind: Kind) -> Result<(String, f64), Failure> {
         let clients: Vec<_> = (0..CLIENTS)
             .map(|client| scope.spawn(move || commit_all(bootstrap, client)))
             .collect();
-        let ended = clients.into_iter().map(|client| client.join());
-        ended
-            .map(|ended| ended.map_err(|_| "a client failed".to_owned())?)
+        let results = clients.into_iter().map(|client| client.join());
+        results
+            .map(|results| results.map_err(|_| "a client failed".to_owned())?)
             .collect::<Result<Vec<()>, Failure>>()
     })?;
     broker.stop()?;
-    let began = Instant::now();
+    let start = Instant::now();
     broker.start_and_wait()?;
     wait_for_committed_offset(&bootstrap, Some(COMMITS - GROUPS))?;
-    Ok((name, began.elapsed().as_secs_f64()))
+    Ok((name, start.elapsed().as_secs_f64()))
 }
 
 fn commit_request(number: i64) -> OffsetCommitRequest {
@@ -110,7 +109,6 @@ fn commit_all(bootstrap: &str, client: i64) -> Result<(), Failure> {
 
 /// Polls the committed offset of the first group until the request succeeds, and compares it with
 /// `expected`.
-// RENAME local found committed
 fn wait_for_committed_offset(bootstrap: &str, expected: Option<i64>) -> Result<(), Failure> {
     let request = OffsetFetchRequest {
         group_id: Text::from("group-0"),
@@ -124,13 +122,13 @@ fn wait_for_committed_offset(bootstrap: &str, expected: Option<i64>) -> Result<(
     loop {
         let response = Connection::open(bootstrap)?.call(OFFSET_FETCH_VERSION, &request)?;
         let mut partitions = response.topics.iter().flat_map(|topic| &topic.partitions);
-        let found = partitions.next().map(|it| it.committed_offset);
+        let committed = partitions.next().map(|it| it.committed_offset);
         match (response.error_code, expected) {
             (0, None) => return Ok(()),
-            (0, Some(expected)) if found == Some(expected) => return Ok(()),
+            (0, Some(expected)) if committed == Some(expected) => return Ok(()),
             (0, Some(expected)) => {
                 return Err(format!(
-                    "the committed offset is {found:?}, expected {expected}"
+                    "the committed offset is {committed:?}, expected {expected}"
                 ));
             }
             (code, _) if Instant::now() > end => {
@@ -142,7 +140,6 @@ fn wait_for_committed_offset(bootstrap: &str, expected: Option<i64>) -> Result<(
 }
 
 /// Waits for a coordinator. The first FindCoordinator request creates `__consumer_offsets`.
-// RENAME local found response
 fn find_coordinator(bootstrap: &str) -> Result<(), Failure> {
     let end = Instant::now() + TIMEOUT;
     loop {
@@ -150,15 +147,13 @@ fn find_coordinator(bootstrap: &str) -> Result<(), Failure> {
             key: Text::from("group-0"),
             ..FindCoordinatorRequest::default()
         };
-        let found = Connection::open(bootstrap)?.call(3, &find)?;
-        if found.error_code == ErrorCode::None.code() {
+        let response = Connection::open(bootstrap)?.call(3, &find)?;
+        if response.error_code == ErrorCode::None.code() {
             return Ok(());
         }
         if Instant::now() > end {
-            return Err(format!("no coordinator: error {}", found.error_code));
+            return Err(format!("no coordinator: error {}", response.error_code));
         }
         thread::sleep(Duration::from_millis(10));
     }
 }
-// RENAME all ended results
-// RENAME all began start

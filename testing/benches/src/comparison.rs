@@ -21,20 +21,15 @@ const WARM_BYTES: usize = 2 << 30;
 /// costs several times as much as later writes, which would penalize the server that runs first.
 const WARM_BURST_BYTES: usize = 320 << 20;
 /// Number of unmeasured bursts per server.
-// RENAME WARM_ROUNDS WARM_UP_ROUNDS
-const WARM_ROUNDS: usize = 2;
+const WARM_UP_ROUNDS: usize = 2;
 /// Window size, in bursts, for detecting that Kafka's JIT compilation has finished.
-// RENAME WARM_KAFKA_BURSTS WARM_UP_WINDOW_BURSTS
-const WARM_KAFKA_BURSTS: usize = 4;
+const WARM_UP_WINDOW_BURSTS: usize = 4;
 /// Kafka counts as warmed up once a window's median cost is at least this fraction of the previous
 /// window's.
-// RENAME WARM_KAFKA_GAIN WARM_UP_STABLE_RATIO
-const WARM_KAFKA_GAIN: f64 = 0.95;
+const WARM_UP_STABLE_RATIO: f64 = 0.95;
 /// Bounds on the duration of Kafka's warm-up.
-// RENAME WARM_KAFKA_MIN KAFKA_WARM_UP_MIN
-const WARM_KAFKA_MIN: Duration = Duration::from_secs(40);
-// RENAME WARM_KAFKA_MAX KAFKA_WARM_UP_MAX
-const WARM_KAFKA_MAX: Duration = Duration::from_secs(150);
+const KAFKA_WARM_UP_MIN: Duration = Duration::from_secs(40);
+const KAFKA_WARM_UP_MAX: Duration = Duration::from_secs(150);
 
 /// The cost of each round, per server.
 #[derive(Debug, Default)]
@@ -53,71 +48,70 @@ pub(crate) struct Comparison {
 
 pub(crate) fn run(rounds: usize) -> Result<Comparison, Failure> {
     let batch = batch();
-    let mut pairs = Comparison::default();
+    let mut comparison = Comparison::default();
     let floor = Server::floor()?;
     let ours = Server::Broker(Box::new(start(highwater())?));
     let reference = match kafka().and_then(start) {
         Ok(broker) => Some(Server::Broker(Box::new(broker))),
         Err(error) => {
-            pairs.kafka_error = Some(error);
+            comparison.kafka_error = Some(error);
             None
         }
     };
     warm_page_cache(WARM_BYTES)?;
-    for warmed in 0..WARM_ROUNDS {
-        let topic = format!("warm-{warmed}");
-        floor.burst(&topic, &batch, BURST_BYTES, BURST_PASSES)?;
-        ours.burst(&topic, &batch, BURST_BYTES, BURST_PASSES)?;
+    for warm_up_round in 0..WARM_UP_ROUNDS {
+        let topic = format!("warm-{warm_up_round}");
+        floor.run_burst(&topic, &batch, BURST_BYTES, BURST_PASSES)?;
+        ours.run_burst(&topic, &batch, BURST_BYTES, BURST_PASSES)?;
     }
     if let Some(reference) = &reference {
-        pairs.kafka_warm_up_bursts = warm_kafka(reference, &batch)?;
+        comparison.kafka_warm_up_bursts = warm_kafka(reference, &batch)?;
     }
     for round in 0..rounds {
         let topic = format!("round-{round}");
-        let burst = |side: &Server| {
+        let burst = |server: &Server| {
             warm_page_cache(WARM_BURST_BYTES)?;
-            side.burst(&topic, &batch, BURST_BYTES, BURST_PASSES)
+            server.run_burst(&topic, &batch, BURST_BYTES, BURST_PASSES)
         };
-        pairs.floor.push(burst(&floor)?);
-        pairs.highwater.push(burst(&ours)?);
+        comparison.floor.push(burst(&floor)?);
+        comparison.highwater.push(burst(&ours)?);
         if let Some(reference) = &reference {
-            pairs.kafka.push(burst(reference)?);
+            comparison.kafka.push(burst(reference)?);
         }
-        pairs.floor_again.push(burst(&floor)?);
+        comparison.floor_again.push(burst(&floor)?);
         eprintln!(
             "round {} of {rounds}: floor {:?}, ours {:?}, Kafka {:?}",
             round + 1,
-            pairs.floor.last(),
-            pairs.highwater.last(),
-            pairs.kafka.last()
+            comparison.floor.last(),
+            comparison.highwater.last(),
+            comparison.kafka.last()
         );
     }
-    Ok(pairs)
+    Ok(comparison)
 }
 
 /// Runs bursts until Kafka's cost stops falling. Returns the number of bursts.
 fn warm_kafka(kafka: &Server, batch: &Bytes) -> Result<usize, Failure> {
-    let mut warmth = WarmUp::new();
-    while !warmth.is_complete() {
-        let topic = format!("warm-{}", warmth.bursts());
-        let cost = kafka.burst(&topic, batch, BURST_BYTES, BURST_PASSES)?;
+    let mut warm_up = WarmUp::new();
+    while !warm_up.is_complete() {
+        let topic = format!("warm-{}", warm_up.bursts());
+        let cost = kafka.run_burst(&topic, batch, BURST_BYTES, BURST_PASSES)?;
         eprintln!("warming Kafka: {cost:?}");
-        warmth.add(cost.produce);
+        warm_up.add(cost.produce);
     }
-    Ok(warmth.bursts())
+    Ok(warm_up.bursts())
 }
 
 /// Tracks the cost of warm-up bursts to decide when Kafka is warm.
 pub(crate) struct WarmUp {
-    // RENAME began started_at
-    began: Instant,
+    started_at: Instant,
     costs: Vec<f64>,
 }
 
 impl WarmUp {
     pub(crate) fn new() -> Self {
         Self {
-            began: Instant::now(),
+            started_at: Instant::now(),
             costs: Vec::new(),
         }
     }
@@ -131,16 +125,16 @@ impl WarmUp {
     }
 
     pub(crate) fn is_complete(&self) -> bool {
-        let elapsed = self.began.elapsed();
-        let mut groups = self.costs.rchunks(WARM_KAFKA_BURSTS);
+        let elapsed = self.started_at.elapsed();
+        let mut groups = self.costs.rchunks(WARM_UP_WINDOW_BURSTS);
         let (last, before) = (groups.next(), groups.next());
         let is_stable = match (last.and_then(median), before.and_then(median)) {
-            (Some(last), Some(before)) => last >= before * WARM_KAFKA_GAIN,
+            (Some(last), Some(before)) => last >= before * WARM_UP_STABLE_RATIO,
             _ => false,
         };
         let has_run_long_enough =
-            self.bursts() >= 2 * WARM_KAFKA_BURSTS && elapsed >= WARM_KAFKA_MIN;
-        elapsed >= WARM_KAFKA_MAX || is_stable && has_run_long_enough
+            self.bursts() >= 2 * WARM_UP_WINDOW_BURSTS && elapsed >= KAFKA_WARM_UP_MIN;
+        elapsed >= KAFKA_WARM_UP_MAX || is_stable && has_run_long_enough
     }
 }
 
@@ -163,7 +157,3 @@ pub(crate) fn warm_page_cache(bytes: usize) -> Result<(), Failure> {
     drop(std::fs::remove_file(&path));
     written.map_err(|error| format!("{}: {error}", path.display()))
 }
-// RENAME all pairs comparison
-// RENAME all warmed warm_up_round
-// RENAME all side server
-// RENAME all warmth warm_up

@@ -93,7 +93,7 @@ fn run(benchmark: Benchmark) -> Result<(), Failure> {
     match benchmark {
         Benchmark::Kafka(options) => kafka::run(&options)?,
         Benchmark::Scale { scenario } => scale::run(scenario)?,
-        Benchmark::OneBroker { date } => report::one_broker(&date)?,
+        Benchmark::OneBroker { date } => report::run_one_broker(&date)?,
         Benchmark::Cluster { date } => cluster::run(&date)?,
         Benchmark::Compaction(options) => compaction::run(&options)?,
         Benchmark::Commits => {

@@ -5,7 +5,7 @@ use std::thread;
 use std::time::Duration;
 
 use conformance::Failure;
-use conformance::harness::brokers::Kind;
+use conformance::harness::brokers::BrokerKind;
 
 use crate::brokers::{highwater, kafka, start};
 use crate::burst::{self, ServerKind};
@@ -14,8 +14,7 @@ use crate::requests::{BATCH_BYTES, PRODUCE_VERSION, batch, create_topic, encode_
 
 const PARTITIONS: i32 = 100;
 /// Total bytes produced across all partitions.
-// RENAME BYTES TOTAL_BYTES
-const BYTES: usize = 200_000_000;
+const TOTAL_BYTES: usize = 200_000_000;
 /// Number of concurrent producer connections.
 const CLIENTS: usize = 4;
 /// Time without traffic after which a broker counts as idle.
@@ -38,7 +37,7 @@ pub(crate) fn run() -> Result<(MemoryUsage, Option<MemoryUsage>), Failure> {
     Ok((ours, reference))
 }
 
-fn measure_broker(kind: Kind) -> Result<MemoryUsage, Failure> {
+fn measure_broker(kind: BrokerKind) -> Result<MemoryUsage, Failure> {
     let broker = start(kind)?;
     let process = broker.process_id().ok_or("the broker has exited")?;
     let (bootstrap, batch) = (broker.bootstrap(), batch());
@@ -47,38 +46,34 @@ fn measure_broker(kind: Kind) -> Result<MemoryUsage, Failure> {
         .map(|partition| encode_frame(PRODUCE_VERSION, &produce("memory", partition, 1, &batch)))
         .collect::<Result<Vec<_>, _>>()?;
     let done = AtomicBool::new(false);
-    let loaded = thread::scope(|scope| {
-        let watch = scope.spawn(|| {
-            let mut most = 0.0_f64;
+    let peak = thread::scope(|scope| {
+        let sampler = scope.spawn(|| {
+            let mut max = 0.0_f64;
             while !done.load(Ordering::SeqCst) {
-                most = most.max(resident_megabytes(process).unwrap_or(0.0));
+                max = max.max(resident_megabytes(process).unwrap_or(0.0));
                 thread::sleep(SAMPLE_INTERVAL);
             }
-            most
+            max
         });
         let clients: Vec<_> = (0..CLIENTS)
             .map(|_| {
                 scope.spawn(|| {
-                    let count = BYTES / CLIENTS / BATCH_BYTES;
+                    let count = TOTAL_BYTES / CLIENTS / BATCH_BYTES;
                     burst::produce(&bootstrap, &frames, count, ServerKind::Broker)
                 })
             })
             .collect();
-        let ended: Result<Vec<()>, Failure> = clients
+        let results: Result<Vec<()>, Failure> = clients
             .into_iter()
             .map(|client| client.join().map_err(|_| "a client failed".to_owned())?)
             .collect();
         done.store(true, Ordering::SeqCst);
-        ended?;
-        watch
+        results?;
+        sampler
             .join()
             .map_err(|_| "the memory sampler failed".to_owned())
     })?;
     thread::sleep(IDLE_DELAY);
     let idle = resident_megabytes(process)?;
-    Ok(MemoryUsage { idle, peak: loaded })
+    Ok(MemoryUsage { idle, peak })
 }
-// RENAME all watch sampler
-// RENAME all most max
-// RENAME all loaded peak
-// RENAME all ended results

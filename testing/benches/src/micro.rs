@@ -50,9 +50,9 @@ impl std::fmt::Display for Timing {
 
 pub(crate) fn run() -> Result<Vec<Timing>, Failure> {
     let batch_bytes = batch();
-    let batch = Batch::first(&batch_bytes).map_err(|error| error.to_string())?;
+    let batch = Batch::parse_first(&batch_bytes).map_err(|error| error.to_string())?;
     let limits = AppendLimits::at(batch.header().max_timestamp);
-    let mut lines = vec![
+    let mut timings = vec![
         time_decoding::<ProduceRequest>(
             "decode Produce of 64 KB",
             PRODUCE_VERSION,
@@ -90,8 +90,8 @@ pub(crate) fn run() -> Result<Vec<Timing>, Failure> {
             },
         ),
     ];
-    lines.extend(time_log_operations(&batch)?);
-    Ok(lines)
+    timings.extend(time_log_operations(&batch)?);
+    Ok(timings)
 }
 
 fn fetch_of_100_partitions() -> FetchRequest {
@@ -112,20 +112,20 @@ fn time_operation(
     operation: &'static str,
     bytes: Option<usize>,
     operations: u32,
-    mut each: impl FnMut(),
+    mut run_once: impl FnMut(),
 ) -> Timing {
-    let loops: Vec<f64> = (0..SAMPLES)
+    let samples: Vec<f64> = (0..SAMPLES)
         .map(|_| {
-            let began = Instant::now();
+            let start = Instant::now();
             for _ in 0..operations {
-                each();
+                run_once();
             }
-            began.elapsed().as_nanos() as f64 / f64::from(operations)
+            start.elapsed().as_nanos() as f64 / f64::from(operations)
         })
         .collect();
     Timing {
         operation,
-        nanoseconds: median(&loops).unwrap_or(0.0),
+        nanoseconds: median(&samples).unwrap_or(0.0),
         bytes,
     }
 }
@@ -148,8 +148,7 @@ fn time_decoding<R: Request>(
     }))
 }
 
-// RENAME open open_log
-fn open(directory: &LogDirectory, number: usize) -> Result<PartitionLog, Failure> {
+fn open_log(directory: &LogDirectory, number: usize) -> Result<PartitionLog, Failure> {
     let partition = TopicPartition {
         topic: TopicName::trusted("bench"),
         partition: PartitionIndex(i32::try_from(number).unwrap_or(0)),
@@ -173,16 +172,16 @@ fn time_log_operations(batch: &Batch) -> Result<Vec<Timing>, Failure> {
         .map_err(|error| error.to_string())?;
     let clock = OsClock::new();
     let count = APPENDED_BYTES / BATCH_BYTES;
-    let mut loops = Vec::new();
-    let mut last = open(&directory, SAMPLES)?;
+    let mut samples = Vec::new();
+    let mut last = open_log(&directory, SAMPLES)?;
     for number in 0..SAMPLES {
-        let mut log = open(&directory, number)?;
-        let began = Instant::now();
+        let mut log = open_log(&directory, number)?;
+        let start = Instant::now();
         for _ in 0..count {
             log.append_as_leader(&[LeaderBatch::trusted(batch)], LeaderEpoch(0), clock.now())
                 .map_err(|error| error.to_string())?;
         }
-        loops.push(began.elapsed().as_nanos() as f64 / count as f64);
+        samples.push(start.elapsed().as_nanos() as f64 / count as f64);
         std::mem::swap(&mut log, &mut last);
         if log.exists() {
             log.delete(clock.now().instant)
@@ -213,7 +212,7 @@ fn time_log_operations(batch: &Batch) -> Result<Vec<Timing>, Failure> {
     }
     let append = Timing {
         operation: "append a batch of 64 KB, validated already",
-        nanoseconds: median(&loops).unwrap_or(0.0),
+        nanoseconds: median(&samples).unwrap_or(0.0),
         bytes: Some(BATCH_BYTES),
     };
     Ok(vec![append, reading])
@@ -229,14 +228,10 @@ mod tests {
     fn benchmark_batch_is_valid_and_has_exact_size() {
         let bytes = batch();
         assert_eq!(bytes.len(), BATCH_BYTES);
-        let batch = Batch::first(&bytes).expect("a batch");
+        let batch = Batch::parse_first(&bytes).expect("a batch");
         assert_eq!(i64::from(batch.header().record_count), BATCH_RECORDS);
         assert!(batch.header().max_timestamp > Timestamp(0));
         let limits = AppendLimits::at(batch.header().max_timestamp);
         batch.validate_for_append(&limits).expect("valid");
     }
 }
-// RENAME all each run_once
-// RENAME all loops samples
-// RENAME all began start
-// RENAME all lines timings

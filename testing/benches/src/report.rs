@@ -47,14 +47,14 @@ impl Goal {
     }
 
     fn to_printable(&self) -> goal::Goal {
-        let must = format!("≤ {}{}", self.at_most, self.unit);
-        goal::Goal::new(self.name, must, &self.formatted, self.verdict()).because(self.reason())
+        let requirement = format!("≤ {}{}", self.at_most, self.unit);
+        goal::Goal::new(self.name, requirement, &self.formatted, self.verdict())
+            .with_reason(self.reason())
     }
 }
 
 /// Runs all benchmarks, writes the report and prints one line per goal.
-// RENAME one_broker run_one_broker
-pub(crate) fn one_broker(date: &str) -> Result<(), Failure> {
+pub(crate) fn run_one_broker(date: &str) -> Result<(), Failure> {
     let load_before = load_averages();
     eprintln!("microbenchmarks …");
     let micro = micro::run()?;
@@ -63,8 +63,8 @@ pub(crate) fn one_broker(date: &str) -> Result<(), Failure> {
     eprintln!("memory …");
     let memory = memory::run()?;
     eprintln!("floor, ours, Kafka …");
-    let pairs = comparison::run(ROUNDS)?;
-    let goals = goals(&pairs, &starts, memory.0, &load_before);
+    let comparison = comparison::run(ROUNDS)?;
+    let goals = evaluate_goals(&comparison, &starts, memory.0, &load_before);
     let mut text = format!(
         "Written by `cargo xtask bench one-broker` on {date}.\n\nMachine: {}. Load averages: \
          {load_before} before and {} after. The clients ran on the \
@@ -82,7 +82,7 @@ pub(crate) fn one_broker(date: &str) -> Result<(), Failure> {
          | | |\n|---|---|---|---|---|---|\n",
         describe_machine(),
         load_averages(),
-        pairs.kafka_warm_up_bursts
+        comparison.kafka_warm_up_bursts
     );
     for goal in &goals {
         let _ = writeln!(
@@ -97,7 +97,7 @@ pub(crate) fn one_broker(date: &str) -> Result<(), Failure> {
         );
         println!("{}", goal.to_printable());
     }
-    write_cost_table(&mut text, &pairs);
+    write_cost_table(&mut text, &comparison);
     write_startup_and_memory_table(&mut text, &starts, &memory);
     text.push_str("\n## Microbenchmarks\n\n| operation | time | |\n|---|---|---|\n");
     for line in &micro {
@@ -113,8 +113,8 @@ pub(crate) fn one_broker(date: &str) -> Result<(), Failure> {
     write(Section::OneBroker, &text)
 }
 
-fn select_costs(costs: &[Cost], of: fn(&Cost) -> f64) -> Vec<f64> {
-    costs.iter().map(of).collect()
+fn select_costs(costs: &[Cost], metric: fn(&Cost) -> f64) -> Vec<f64> {
+    costs.iter().map(metric).collect()
 }
 
 fn produce_cost(cost: &Cost) -> f64 {
@@ -127,34 +127,40 @@ fn fetch_cost(cost: &Cost) -> f64 {
 
 /// Returns a goal for the ratio of Highwater's cost to the cost in `baseline`.
 fn ratio_goal(
-    pairs: &Comparison,
+    comparison: &Comparison,
     baseline: &[Cost],
-    of: fn(&Cost) -> f64,
-    what: &'static str,
+    metric: fn(&Cost) -> f64,
+    name: &'static str,
     at_most: f64,
 ) -> Goal {
     let ratios = ratios(
-        &select_costs(&pairs.highwater, of),
-        &select_costs(baseline, of),
+        &select_costs(&comparison.highwater, metric),
+        &select_costs(baseline, metric),
     );
     Goal {
-        name: what,
+        name,
         measured: median(&ratios),
-        formatted: match (&pairs.kafka_error, ratios.is_empty()) {
+        formatted: match (&comparison.kafka_error, ratios.is_empty()) {
             (Some(error), true) => format!("not measured: {error}"),
             _ => format_summary(&ratios, 2),
         },
         at_most,
         unit: "",
-        reason: explain_missed_ratio(pairs, baseline, of),
+        reason: explain_missed_ratio(comparison, baseline, metric),
     }
 }
 
-// RENAME goals evaluate_goals
-fn goals(pairs: &Comparison, starts: &StartupTimes, memory: MemoryUsage, load: &str) -> Vec<Goal> {
-    let ratio = |to, of, what, at_most| ratio_goal(pairs, to, of, what, at_most);
-    let plain = |what, values: &[f64], at_most, unit| Goal {
-        name: what,
+fn evaluate_goals(
+    comparison: &Comparison,
+    starts: &StartupTimes,
+    memory: MemoryUsage,
+    load: &str,
+) -> Vec<Goal> {
+    let ratio = |baseline_costs, metric, name, at_most| {
+        ratio_goal(comparison, baseline_costs, metric, name, at_most)
+    };
+    let plain = |name, values: &[f64], at_most, unit| Goal {
+        name,
         measured: median(values),
         formatted: if values.len() > 1 {
             format!("{}{unit}", format_summary(values, 1))
@@ -172,25 +178,25 @@ fn goals(pairs: &Comparison, starts: &StartupTimes, memory: MemoryUsage, load: &
     };
     vec![
         ratio(
-            &pairs.floor,
+            &comparison.floor,
             produce_cost,
             "CPU time to produce, relative to the floor",
             1.4,
         ),
         ratio(
-            &pairs.kafka,
+            &comparison.kafka,
             produce_cost,
             "CPU time to produce, relative to Kafka",
             0.5,
         ),
         ratio(
-            &pairs.floor,
+            &comparison.floor,
             fetch_cost,
             "CPU time to consume, relative to the floor",
             1.4,
         ),
         ratio(
-            &pairs.kafka,
+            &comparison.kafka,
             fetch_cost,
             "CPU time to consume, relative to Kafka",
             0.5,
@@ -217,25 +223,29 @@ fn goals(pairs: &Comparison, starts: &StartupTimes, memory: MemoryUsage, load: &
 }
 
 /// Explains a missed ratio goal by reporting the ratio that the floor server itself achieves.
-fn explain_missed_ratio(pairs: &Comparison, baseline: &[Cost], of: fn(&Cost) -> f64) -> String {
+fn explain_missed_ratio(
+    comparison: &Comparison,
+    baseline: &[Cost],
+    metric: fn(&Cost) -> f64,
+) -> String {
     match median(&ratios(
-        &select_costs(&pairs.floor, of),
-        &select_costs(baseline, of),
+        &select_costs(&comparison.floor, metric),
+        &select_costs(baseline, metric),
     )) {
-        Some(floor) if !std::ptr::eq(baseline, pairs.floor.as_slice()) => {
+        Some(floor) if !std::ptr::eq(baseline, comparison.floor.as_slice()) => {
             format!("the floor itself is at {floor:.2}: the rest is kernel work")
         }
         _ => String::new(),
     }
 }
 
-fn write_cost_table(text: &mut String, pairs: &Comparison) {
+fn write_cost_table(text: &mut String, comparison: &Comparison) {
     text.push_str("\n## CPU seconds per GB\n\n| | produce | consume |\n|---|---|---|\n");
     let kafka = format!("Kafka {KAFKA_VERSION}, warm");
     for (name, costs) in [
-        ("floor", &pairs.floor),
-        ("Highwater", &pairs.highwater),
-        (kafka.as_str(), &pairs.kafka),
+        ("floor", &comparison.floor),
+        ("Highwater", &comparison.highwater),
+        (kafka.as_str(), &comparison.kafka),
     ] {
         let _ = writeln!(
             text,
@@ -244,18 +254,18 @@ fn write_cost_table(text: &mut String, pairs: &Comparison) {
             format_summary(&select_costs(costs, fetch_cost), 2)
         );
     }
-    let again = |of: fn(&Cost) -> f64| {
+    let noise = |metric: fn(&Cost) -> f64| {
         let ratios = ratios(
-            &select_costs(&pairs.floor_again, of),
-            &select_costs(&pairs.floor, of),
+            &select_costs(&comparison.floor_again, metric),
+            &select_costs(&comparison.floor, metric),
         );
         format_summary(&ratios, 2)
     };
     let _ = writeln!(
         text,
         "| floor relative to itself (noise) | {} | {} |",
-        again(produce_cost),
-        again(fetch_cost)
+        noise(produce_cost),
+        noise(fetch_cost)
     );
 }
 
@@ -271,9 +281,9 @@ fn write_startup_and_memory_table(
          three seconds later.\n\n| | start | idle | under load |\n|---|---|---|---|\n",
     );
     let mut line = |name: &str, starts: &[f64], resident: Option<MemoryUsage>| {
-        let megabytes = |of: fn(MemoryUsage) -> f64| {
+        let megabytes = |metric: fn(MemoryUsage) -> f64| {
             resident.map_or("–".to_owned(), |resident| {
-                format!("{:.1} MB", of(resident))
+                format!("{:.1} MB", metric(resident))
             })
         };
         let _ = writeln!(
@@ -287,9 +297,3 @@ fn write_startup_and_memory_table(
     line("Highwater", &starts.highwater, Some(memory.0));
     line(&format!("Kafka {KAFKA_VERSION}"), &starts.kafka, memory.1);
 }
-// RENAME all of metric
-// RENAME all what name
-// RENAME all pairs comparison
-// RENAME all must requirement
-// RENAME all again noise
-// RENAME all to baseline_costs

@@ -16,22 +16,22 @@ pub(crate) enum Section {
 }
 
 /// Replaces one section of the report.
-pub(crate) fn write(part: Section, text: &str) -> Result<(), Failure> {
+pub(crate) fn write(section: Section, text: &str) -> Result<(), Failure> {
     let before = fs::read_to_string(target().join("reports").join(REPORT)).unwrap_or_default();
-    write_report(REPORT, &replace_section(&before, part, text))
+    write_report(REPORT, &replace_section(&before, section, text))
 }
 
-fn replace_section(before: &str, part: Section, text: &str) -> String {
+fn replace_section(before: &str, section: Section, text: &str) -> String {
     let before = before.strip_prefix(TITLE).unwrap_or(before);
-    let (one, cluster) = before.split_once(CLUSTER_HEADING).unwrap_or((before, ""));
-    let (one, cluster) = match part {
+    let (one_broker, cluster) = before.split_once(CLUSTER_HEADING).unwrap_or((before, ""));
+    let (one_broker, cluster) = match section {
         Section::OneBroker => (text, cluster),
-        Section::Cluster => (one, text),
+        Section::Cluster => (one_broker, text),
     };
-    let (one, cluster) = (one.trim(), cluster.trim());
+    let (one_broker, cluster) = (one_broker.trim(), cluster.trim());
     match cluster.is_empty() {
-        true => format!("{TITLE}{one}\n"),
-        false => format!("{TITLE}{one}\n\n{CLUSTER_HEADING}{cluster}\n"),
+        true => format!("{TITLE}{one_broker}\n"),
+        false => format!("{TITLE}{one_broker}\n\n{CLUSTER_HEADING}{cluster}\n"),
     }
 }
 
@@ -41,9 +41,9 @@ mod tests {
 
     #[test]
     fn replacing_one_section_keeps_other_section() {
-        let one = replace_section("", Section::OneBroker, "a\n");
-        assert_eq!(one, "# Figures\n\na\n");
-        let both = replace_section(&one, Section::Cluster, "b\n");
+        let one_broker = replace_section("", Section::OneBroker, "a\n");
+        assert_eq!(one_broker, "# Figures\n\na\n");
+        let both = replace_section(&one_broker, Section::Cluster, "b\n");
         assert_eq!(both, "# Figures\n\na\n\n## Three brokers\n\nb\n");
         assert_eq!(
             replace_section(&both, Section::OneBroker, "c"),
@@ -52,5 +52,3 @@ mod tests {
         assert_eq!(replace_section(&both, Section::Cluster, "b\n"), both);
     }
 }
-// RENAME all part section
-// RENAME all one one_broker

@@ -154,15 +154,18 @@ pub(crate) fn create_topic(
         validate_only: false,
     };
     // A broker that has just started may still be fenced, so that no replicas can be assigned.
-    let mut tries = 0;
+    let mut attempts = 0;
     loop {
         let response = connection.call(5, &request)?;
-        let error = response.topics.first().map_or(0, |made| made.error_code);
+        let error = response
+            .topics
+            .first()
+            .map_or(0, |topic_result| topic_result.error_code);
         if error == 0 {
             break;
         }
-        tries += 1;
-        if error != ErrorCode::InvalidReplicationFactor.code() || tries == 1000 {
+        attempts += 1;
+        if error != ErrorCode::InvalidReplicationFactor.code() || attempts == 1000 {
             return Err(format!("{topic}: error {error}"));
         }
         std::thread::sleep(Duration::from_millis(5));
@@ -198,7 +201,7 @@ pub(crate) fn produce_with_retries(
             ErrorCode::LeaderNotAvailable,
             ErrorCode::NotEnoughReplicas,
         ];
-        if !retriable.iter().any(|passing| passing.code() == error) {
+        if !retriable.iter().any(|code| code.code() == error) {
             return Err(format!("{topic}-{partition}: produce error {error}"));
         }
         std::thread::sleep(Duration::from_millis(1));
@@ -229,6 +232,3 @@ pub(crate) fn open_connections(bootstrap: &str, count: usize) -> Result<Vec<Conn
     };
     bootstrap.split(',').cycle().take(count).map(open).collect()
 }
-// RENAME all made topic_result
-// RENAME all passing code
-// RENAME all tries attempts

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use conformance::clients::wire::Connection;
-use conformance::harness::brokers::Kind;
+use conformance::harness::brokers::BrokerKind;
 use conformance::harness::process::{BackgroundProcess, Output, Run};
 use conformance::{Failure, target};
 
@@ -31,13 +31,13 @@ pub(crate) struct StartupTimes {
 pub(crate) fn run() -> Result<StartupTimes, Failure> {
     let batch = batch();
     let kind = highwater();
-    start(&kind, &batch)?;
+    measure_startup(&kind, &batch)?;
     let ours = (0..STARTS)
-        .map(|_| start(&kind, &batch))
+        .map(|_| measure_startup(&kind, &batch))
         .collect::<Result<_, _>>()?;
     let kafka = match kafka() {
         Ok(kind) => (0..KAFKA_STARTS)
-            .map(|_| start(&kind, &batch))
+            .map(|_| measure_startup(&kind, &batch))
             .collect::<Result<_, _>>()?,
         Err(_) => Vec::new(),
     };
@@ -54,8 +54,7 @@ fn free_port() -> Result<u16, Failure> {
         .map_err(|error| error.to_string())
 }
 
-// RENAME start measure_startup
-fn start(kind: &Kind, batch: &Bytes) -> Result<f64, Failure> {
+fn measure_startup(kind: &BrokerKind, batch: &Bytes) -> Result<f64, Failure> {
     let (port, controller) = (free_port()?, free_port()?);
     let directory = target().join("brokers").join(format!("start-{port}"));
     std::fs::create_dir_all(&directory).map_err(|error| error.to_string())?;
@@ -79,7 +78,7 @@ fn start(kind: &Kind, batch: &Bytes) -> Result<f64, Failure> {
 }
 
 fn time_first_acknowledgement(
-    kind: &Kind,
+    kind: &BrokerKind,
     properties: &Path,
     directory: &Path,
     port: u16,
@@ -87,8 +86,8 @@ fn time_first_acknowledgement(
 ) -> Result<f64, Failure> {
     let properties = properties.display().to_string();
     let run = match kind {
-        Kind::Highwater(program) => Run::new(program).args(["server", &properties]),
-        Kind::Kafka(java) => {
+        BrokerKind::Highwater(program) => Run::new(program).args(["server", &properties]),
+        BrokerKind::Kafka(java) => {
             java.run("kafka.tools.StorageTool")
                 .args([
                     "format",
@@ -103,12 +102,12 @@ fn time_first_acknowledgement(
             java.broker("kafka.Kafka").args([&properties])
         }
     };
-    let began = Instant::now();
+    let start = Instant::now();
     let mut running = run.start(&directory.join("broker.log"))?;
     let bootstrap = format!("127.0.0.1:{port}");
-    while began.elapsed() < START_TIMEOUT {
+    while start.elapsed() < START_TIMEOUT {
         if try_produce(&bootstrap, batch).is_ok() {
-            return Ok(began.elapsed().as_secs_f64() * 1000.0);
+            return Ok(start.elapsed().as_secs_f64() * 1000.0);
         }
         if !running.is_alive() {
             break;
@@ -124,8 +123,8 @@ fn time_first_acknowledgement(
 
 fn try_produce(bootstrap: &str, batch: &Bytes) -> Result<(), Failure> {
     let mut connection = Connection::open(bootstrap)?;
-    let made = connection.call(METADATA_VERSION, &metadata(TOPIC))?;
-    if made
+    let response = connection.call(METADATA_VERSION, &metadata(TOPIC))?;
+    if response
         .topics
         .first()
         .is_none_or(|topic| topic.error_code != 0)
@@ -141,5 +140,3 @@ fn log_tail(running: &BackgroundProcess) -> String {
     let tail = lines.iter().skip(lines.len().saturating_sub(5)).copied();
     tail.collect::<Vec<_>>().join(" | ")
 }
-// RENAME all made response
-// RENAME all began start

@@ -31,8 +31,8 @@ pub(crate) fn ratios(dividends: &[f64], divisors: &[f64]) -> Vec<f64> {
     dividends
         .iter()
         .zip(divisors)
-        .filter(|(_, to)| **to > 0.0)
-        .map(|(of, to)| of / to)
+        .filter(|(_, divisor)| **divisor > 0.0)
+        .map(|(dividend, divisor)| dividend / divisor)
         .collect()
 }
 
@@ -49,5 +49,3 @@ mod tests {
         assert_eq!(ratios(&[2.0, 3.0], &[1.0, 0.0]), [2.0]);
     }
 }
-// RENAME all to divisor
-// RENAME all of dividend

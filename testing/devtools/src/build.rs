@@ -40,16 +40,14 @@ pub fn cargo() -> Command {
     command
 }
 
-fn build(arguments: &[&str], folder: &str, program: &str) -> Result<PathBuf, Failure> {
-    let built = cargo()
+fn build(arguments: &[&str], profile_dir: &str, program: &str) -> Result<PathBuf, Failure> {
+    let status = cargo()
         .args(["build", "--quiet", "--locked"])
         .args(arguments)
         .status()
         .map_err(|error| format!("cargo: {error}"))?;
-    match built.success() {
-        true => Ok(target().join(folder).join(program)),
+    match status.success() {
+        true => Ok(target().join(profile_dir).join(program)),
         false => Err(format!("{program} does not build")),
     }
 }
-// RENAME all folder profile_dir
-// RENAME all built status

@@ -16,8 +16,8 @@ impl fmt::Display for CheckStatus {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Passed => f.write_str("pass"),
-            Self::Failed(why) => write!(f, "FAIL: {why}"),
-            Self::Skipped(why) => write!(f, "skip: {why}"),
+            Self::Failed(reason) => write!(f, "FAIL: {reason}"),
+            Self::Skipped(reason) => write!(f, "skip: {reason}"),
         }
     }
 }
@@ -34,27 +34,27 @@ impl Outcome {
     /// Returns a pass for `Ok` and a failure for `Err`.
     #[must_use]
     pub fn of<T>(name: impl Into<String>, result: Result<T, String>) -> Self {
-        let ending = match result {
+        let status = match result {
             Ok(_) => CheckStatus::Passed,
-            Err(why) => CheckStatus::Failed(why),
+            Err(reason) => CheckStatus::Failed(reason),
         };
         Self {
             name: name.into(),
-            status: ending,
+            status,
         }
     }
 
     /// Returns a skipped check, or a failure in CI, where checks must not be skipped.
     #[must_use]
-    pub fn skipped(name: impl Into<String>, why: impl fmt::Display) -> Self {
-        let ending = if is_ci() {
-            CheckStatus::Failed(format!("{why}, and CI is set"))
+    pub fn skipped(name: impl Into<String>, reason: impl fmt::Display) -> Self {
+        let status = if is_ci() {
+            CheckStatus::Failed(format!("{reason}, and CI is set"))
         } else {
-            CheckStatus::Skipped(why.to_string())
+            CheckStatus::Skipped(reason.to_string())
         };
         Self {
             name: name.into(),
-            status: ending,
+            status,
         }
     }
 }
@@ -63,10 +63,10 @@ impl Outcome {
     /// Returns the outcome for a check that this machine cannot run regardless of what is
     /// installed. It is skipped even in CI.
     #[must_use]
-    pub fn impossible(name: impl Into<String>, why: impl fmt::Display) -> Self {
+    pub fn impossible(name: impl Into<String>, reason: impl fmt::Display) -> Self {
         Self {
             name: name.into(),
-            status: CheckStatus::Skipped(why.to_string()),
+            status: CheckStatus::Skipped(reason.to_string()),
         }
     }
 }
@@ -79,22 +79,22 @@ pub fn is_ci() -> bool {
 
 /// Parses the `PASS name`, `FAIL name: why` and `SKIP name: why` lines that the test clients print.
 #[must_use]
-pub fn parse(client: &str, printed: &str) -> Vec<Outcome> {
+pub fn parse(client: &str, output: &str) -> Vec<Outcome> {
     let outcome = |line: &str| {
         let (word, rest) = line.split_once(' ')?;
-        let (name, why) = rest.split_once(": ").unwrap_or((rest, ""));
-        let ending = match word {
+        let (name, reason) = rest.split_once(": ").unwrap_or((rest, ""));
+        let status = match word {
             "PASS" => CheckStatus::Passed,
-            "FAIL" => CheckStatus::Failed(why.chars().take(300).collect()),
-            "SKIP" => CheckStatus::Skipped(why.to_owned()),
+            "FAIL" => CheckStatus::Failed(reason.chars().take(300).collect()),
+            "SKIP" => CheckStatus::Skipped(reason.to_owned()),
             _ => return None,
         };
         Some(Outcome {
             name: format!("{client}: {name}"),
-            status: ending,
+            status,
         })
     };
-    printed.lines().filter_map(outcome).collect()
+    output.lines().filter_map(outcome).collect()
 }
 
 /// Numbers of passed, failed and skipped checks.
@@ -169,9 +169,9 @@ mod tests {
 
     #[test]
     fn client_output_is_parsed_into_outcomes() {
-        let printed =
+        let output =
             "noise\nPASS produce\nFAIL consume: 3 of 5\nSKIP share groups: not supported\n";
-        let outcomes = parse("go", printed);
+        let outcomes = parse("go", output);
         assert_eq!(outcomes[0], Outcome::of("go: produce", Ok(())));
         assert_eq!(outcomes[1].status, CheckStatus::Failed("3 of 5".into()));
         assert_eq!(
@@ -184,6 +184,3 @@ mod tests {
         );
     }
 }
-// RENAME all why reason
-// RENAME all ending status
-// RENAME all printed output

@@ -16,9 +16,9 @@ pub struct Steps {
 impl Steps {
     /// Runs one step and prints its result.
     pub fn step(&mut self, name: &str, run: impl FnOnce() -> Result<(), String>) {
-        let begun = Instant::now();
+        let started = Instant::now();
         let outcome = Outcome::of(name, run());
-        self.record(outcome, Some(begun));
+        self.record(outcome, Some(started));
     }
 
     /// Records and prints the outcomes of checks that have already run.
@@ -29,32 +29,33 @@ impl Steps {
     }
 
     /// Adds the totals that a child program reported.
-    // RENAME count add_tally
-    pub fn count(&mut self, tally: Tally) {
+    pub fn add_tally(&mut self, tally: Tally) {
         self.external.passed += tally.passed;
         self.external.failed += tally.failed;
         self.external.skipped += tally.skipped;
     }
 
-    fn record(&mut self, outcome: Outcome, begun: Option<Instant>) {
-        let time = begun.map_or(String::new(), |at| {
+    fn record(&mut self, outcome: Outcome, started: Option<Instant>) {
+        let time = started.map_or(String::new(), |at| {
             format!(" ({:.1} s)", at.elapsed().as_secs_f64())
         });
         match &outcome.status {
             CheckStatus::Passed => println!("PASS {}{time}", outcome.name),
-            CheckStatus::Failed(why) => println!("FAIL {}{time}\n{}", outcome.name, indented(why)),
-            CheckStatus::Skipped(why) => println!("SKIP {}: {why}", outcome.name),
+            CheckStatus::Failed(reason) => {
+                println!("FAIL {}{time}\n{}", outcome.name, indented(reason))
+            }
+            CheckStatus::Skipped(reason) => println!("SKIP {}: {reason}", outcome.name),
         }
         self.outcomes.push(outcome);
     }
 
     /// Returns the totals over all steps and child programs.
     pub fn tally(&self) -> Tally {
-        let own = Tally::of(&self.outcomes);
+        let direct = Tally::of(&self.outcomes);
         Tally {
-            passed: own.passed + self.external.passed,
-            failed: own.failed + self.external.failed,
-            skipped: own.skipped + self.external.skipped,
+            passed: direct.passed + self.external.passed,
+            failed: direct.failed + self.external.failed,
+            skipped: direct.skipped + self.external.skipped,
         }
     }
 
@@ -129,6 +130,3 @@ mod tests {
         assert!(summary.contains("a::b"), "{summary}");
     }
 }
-// RENAME all why reason
-// RENAME all begun started
-// RENAME all own direct

@@ -19,8 +19,7 @@ pub(crate) fn wall(simulation: Instant) -> Timestamp {
 
 /// A clock's drift, and the simulation time and local time at which it took effect.
 #[derive(Clone, Copy, Default, Debug)]
-// RENAME Rate ClockRate
-struct Rate {
+struct ClockRate {
     simulation: u64,
     local: u64,
     drift_per_million: i64,
@@ -31,12 +30,11 @@ struct Rate {
 pub struct SimClock {
     simulation: Arc<AtomicU64>,
     wall_error_ms: Arc<AtomicI64>,
-    rate: Arc<Mutex<Rate>>,
+    rate: Arc<Mutex<ClockRate>>,
 }
 
-impl Rate {
-    // RENAME local to_local_time
-    fn local(self, simulation: u64) -> u64 {
+impl ClockRate {
+    fn to_local_time(self, simulation: u64) -> u64 {
         let since = i128::from(simulation) - i128::from(self.simulation);
         let elapsed = since * i128::from(1_000_000 + self.drift_per_million) / 1_000_000;
         u64::try_from(i128::from(self.local) + elapsed).unwrap_or(0)
@@ -52,7 +50,7 @@ impl SimClock {
         }
     }
 
-    fn rate(&self) -> Rate {
+    fn rate(&self) -> ClockRate {
         *self.rate.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -65,22 +63,20 @@ impl SimClock {
     pub fn set_drift(&self, per_million: i64) {
         let now = self.simulation.load(Ordering::Relaxed);
         let mut rate = self.rate.lock().unwrap_or_else(PoisonError::into_inner);
-        *rate = Rate {
+        *rate = ClockRate {
             simulation: now,
-            local: rate.local(now),
+            local: rate.to_local_time(now),
             drift_per_million: per_million.clamp(-900_000, 1_000_000),
         };
     }
 
     /// Converts a simulation time to this process's monotonic time.
-    // RENAME local to_local_time
-    pub(crate) fn local(&self, simulation: Instant) -> Instant {
-        Instant(self.rate().local(simulation.0))
+    pub(crate) fn to_local_time(&self, simulation: Instant) -> Instant {
+        Instant(self.rate().to_local_time(simulation.0))
     }
 
     /// Returns the earliest simulation time at which the monotonic clock has reached `local`.
-    // RENAME simulation to_simulation_time
-    pub(crate) fn simulation(&self, local: Instant) -> Instant {
+    pub(crate) fn to_simulation_time(&self, local: Instant) -> Instant {
         let rate = self.rate();
         if local == Instant::NEVER || (rate.drift_per_million == 0 && rate.local == rate.simulation)
         {
@@ -89,7 +85,7 @@ impl SimClock {
         let ahead = i128::from(local.0) - i128::from(rate.local);
         let ahead = ahead * 1_000_000 / i128::from(1_000_000 + rate.drift_per_million);
         let mut simulation = u64::try_from(i128::from(rate.simulation) + ahead - 2).unwrap_or(0);
-        while rate.local(simulation) < local.0 {
+        while rate.to_local_time(simulation) < local.0 {
             simulation += 1;
         }
         Instant(simulation)
@@ -98,7 +94,7 @@ impl SimClock {
 
 impl Clock for SimClock {
     fn now(&self) -> Now {
-        let instant = self.local(Instant(self.simulation.load(Ordering::Relaxed)));
+        let instant = self.to_local_time(Instant(self.simulation.load(Ordering::Relaxed)));
         let wall_error_ms = self.wall_error_ms.load(Ordering::Relaxed);
         Now {
             instant,
@@ -149,12 +145,12 @@ mod tests {
             clock.set_drift(drift);
             assert_eq!(clock.now().instant, before, "a drift does not jump");
             for local in (before.0..before.0 + 5_000).step_by(7) {
-                let due = clock.simulation(Instant(local));
-                assert!(clock.local(due).0 >= local);
-                assert!(clock.local(Instant(due.0 - 1)).0 < local);
+                let due = clock.to_simulation_time(Instant(local));
+                assert!(clock.to_local_time(due).0 >= local);
+                assert!(clock.to_local_time(Instant(due.0 - 1)).0 < local);
             }
         }
         let clock = SimClock::new(Arc::default());
-        assert_eq!(clock.simulation(Instant::NEVER), Instant::NEVER);
+        assert_eq!(clock.to_simulation_time(Instant::NEVER), Instant::NEVER);
     }
 }

@@ -41,14 +41,13 @@ struct Lookup {
 
 /// The name servers and name caches of all processes.
 #[derive(Debug, Default)]
-// RENAME Names NameResolver
-pub(crate) struct Names {
+pub(crate) struct NameResolver {
     servers: BTreeMap<ProcessId, NameServer>,
     /// The last lookup by process, run and host. A restart empties the cache.
     lookups: BTreeMap<(ProcessId, u64, String), Lookup>,
 }
 
-impl Names {
+impl NameResolver {
     pub(crate) fn set_server(&mut self, process: ProcessId, server: NameServer) {
         self.servers.insert(process, server);
     }
@@ -99,7 +98,7 @@ mod tests {
 
     #[test]
     fn only_first_connection_attempt_waits_for_slow_name_server() {
-        let mut names = Names::default();
+        let mut names = NameResolver::default();
         names.set_server(NODE.process, server(5_000, false));
         let mut resolve = |millis| names.resolve(at(millis), NODE, "a");
         assert_eq!(resolve(0), (at(5_000), Address::Current));
@@ -110,7 +109,7 @@ mod tests {
 
     #[test]
     fn cached_address_survives_failed_lookups_but_not_a_restart() {
-        let mut names = Names::default();
+        let mut names = NameResolver::default();
         assert_eq!(names.resolve(at(0), NODE, "a"), (at(0), Address::Current));
         names.set_server(NODE.process, server(5, true));
         for millis in [10, 20] {

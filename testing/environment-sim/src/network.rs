@@ -85,8 +85,7 @@ pub(crate) enum Packet {
 
 /// The end of a connection that data travels to.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-// RENAME Toward Destination
-pub(crate) enum Toward {
+pub(crate) enum Destination {
     Server,
     Client,
 }
@@ -96,8 +95,7 @@ pub(crate) enum Toward {
 pub(crate) struct Direction {
     last_arrival: Instant,
     /// Packets held back by a network partition.
-    // RENAME held held_packets
-    pub(crate) held: VecDeque<Packet>,
+    pub(crate) held_packets: VecDeque<Packet>,
     /// Whether this direction drops everything from now on.
     pub(crate) is_silent: bool,
 }
@@ -175,7 +173,12 @@ impl RouteFaults {
     }
 
     /// Returns whether one direction of a connection from `client` to `server` is blocked.
-    pub(crate) fn is_blocked(&self, client: ProcessId, server: ProcessId, toward: Toward) -> bool {
+    pub(crate) fn is_blocked(
+        &self,
+        client: ProcessId,
+        server: ProcessId,
+        toward: Destination,
+    ) -> bool {
         self.partitioned.contains(&route(client, server, toward))
             || self.blocked.contains(&(client, server))
     }
@@ -189,10 +192,10 @@ impl RouteFaults {
 pub(crate) fn route(
     client: ProcessId,
     server: ProcessId,
-    toward: Toward,
+    toward: Destination,
 ) -> (ProcessId, ProcessId) {
     match toward {
-        Toward::Server => (client, server),
-        Toward::Client => (server, client),
+        Destination::Server => (client, server),
+        Destination::Client => (server, client),
     }
 }

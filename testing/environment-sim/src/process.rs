@@ -65,8 +65,7 @@ pub(crate) struct RunningNode {
     pub(crate) name: Arc<str>,
     pub(crate) node: Arc<dyn Node>,
     pub(crate) listeners: Vec<SimListener>,
-    // RENAME due next_tick_at
-    pub(crate) due: Instant,
+    pub(crate) next_tick_at: Instant,
     /// The time of the last tick, and how many times it has repeated at that time.
     pub(crate) last_tick: (Instant, u32),
     pub(crate) peers: BTreeMap<PeerKey, OutgoingConnection>,

@@ -39,10 +39,8 @@ impl Random {
     }
 
     /// Returns a duration in `min..max`.
-    pub fn between(&mut self, least: Duration, most: Duration) -> Duration {
-        let width = most.saturating_sub(least).as_nanos();
-        least + Duration::from_nanos(self.below(u64::try_from(width).unwrap_or(u64::MAX)))
+    pub fn between(&mut self, min: Duration, max: Duration) -> Duration {
+        let width = max.saturating_sub(min).as_nanos();
+        min + Duration::from_nanos(self.below(u64::try_from(width).unwrap_or(u64::MAX)))
     }
 }
-// RENAME all least min
-// RENAME all most max

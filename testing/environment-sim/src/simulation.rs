@@ -26,7 +26,7 @@ use peers::PeerKey;
 use types::{Instant, Now, Timestamp};
 
 use crate::memory_waiters::MemoryWaiters;
-use crate::names::Names;
+use crate::names::NameResolver;
 use crate::network::{Packet, RouteFaults};
 use crate::process::{Link, LinkId, NodeId, Process, RunningNode};
 use crate::{Crash, NetworkSettings, ProcessId, Random, SimDisk, Trace};
@@ -99,26 +99,25 @@ pub(crate) enum SimEvent {
     FromZookeeper(NodeId, ZookeeperEvent),
 }
 
-// RENAME Scheduled ScheduledEvent
-struct Scheduled {
+struct ScheduledEvent {
     at: Instant,
     /// The insertion order, which breaks ties.
     order: u64,
     event: SimEvent,
 }
 
-impl PartialEq for Scheduled {
+impl PartialEq for ScheduledEvent {
     fn eq(&self, other: &Self) -> bool {
         self.order == other.order
     }
 }
-impl Eq for Scheduled {}
-impl PartialOrd for Scheduled {
+impl Eq for ScheduledEvent {}
+impl PartialOrd for ScheduledEvent {
     fn partial_cmp(&self, other: &Self) -> Option<std::cmp::Ordering> {
         Some(self.cmp(other))
     }
 }
-impl Ord for Scheduled {
+impl Ord for ScheduledEvent {
     fn cmp(&self, other: &Self) -> std::cmp::Ordering {
         (self.at, self.order).cmp(&(other.at, other.order))
     }
@@ -139,13 +138,13 @@ pub struct Simulation {
     random: Random,
     now: Instant,
     shared_now: Arc<AtomicU64>,
-    heap: BinaryHeap<Reverse<Scheduled>>,
+    heap: BinaryHeap<Reverse<ScheduledEvent>>,
     order: u64,
     processes: Vec<Process>,
     links: BTreeMap<LinkId, Link>,
     next_link: LinkId,
     route_faults: RouteFaults,
-    names: Names,
+    names: NameResolver,
     memory_waiters: MemoryWaiters,
     ready_connections: VecDeque<ReadyConnection>,
     zookeeper: Option<zookeeper::ZookeeperState>,
@@ -156,8 +155,7 @@ pub struct Simulation {
 }
 
 /// A node that ticks this many times without time advancing is considered to be in a busy loop.
-// RENAME TICKS_AT_ONCE_MAX TICKS_PER_INSTANT_MAX
-const TICKS_AT_ONCE_MAX: u32 = 10_000;
+const TICKS_PER_INSTANT_MAX: u32 = 10_000;
 
 const START: Instant = Instant(1_000_000_000);
 
@@ -174,7 +172,7 @@ impl Simulation {
             links: BTreeMap::new(),
             next_link: 0,
             route_faults: RouteFaults::default(),
-            names: Names::default(),
+            names: NameResolver::default(),
             memory_waiters: MemoryWaiters::default(),
             ready_connections: VecDeque::new(),
             zookeeper: None,
@@ -212,8 +210,8 @@ impl Simulation {
     }
 
     /// Adds a line to the trace.
-    pub fn note(&mut self, what: fmt::Arguments<'_>) {
-        self.trace.line(self.now, &what);
+    pub fn note(&mut self, text: fmt::Arguments<'_>) {
+        self.trace.line(self.now, &text);
     }
 
     /// Returns the seeded generator, so that the caller's choices are reproducible too.
@@ -246,12 +244,12 @@ impl Simulation {
         self.process(id).is_running()
     }
 
-    fn schedule(&mut self, at: Instant, happening: SimEvent) {
+    fn schedule(&mut self, at: Instant, event: SimEvent) {
         self.order += 1;
-        self.heap.push(Reverse(Scheduled {
+        self.heap.push(Reverse(ScheduledEvent {
             at,
             order: self.order,
-            event: happening,
+            event,
         }));
     }
 
@@ -294,10 +292,10 @@ impl Simulation {
         let process = self.target_process(&next.event);
         match (next.event, process) {
             (SimEvent::Resume(process), _) => self.resume(process),
-            (happening, Some(process)) if self.is_busy(process) => {
-                self.queue_for_busy_process(process, happening);
+            (event, Some(process)) if self.is_busy(process) => {
+                self.queue_for_busy_process(process, event);
             }
-            (happening, process) => self.handle_event(happening, process),
+            (event, process) => self.handle_event(event, process),
         }
         true
     }
@@ -315,8 +313,8 @@ impl Simulation {
             SimEvent::Execute(id, out) => self.execute(id, out),
             SimEvent::DialArrived(id, key, dial) => self.on_dial_arrived(id, key, dial),
             SimEvent::DialEnded(id, key, dial, link) => self.on_dial_ended(id, &key, dial, link),
-            SimEvent::ToServer(link, parcel) => self.on_to_server(link, parcel),
-            SimEvent::ToClient(link, parcel) => self.on_to_client(link, parcel),
+            SimEvent::ToServer(link, packet) => self.on_to_server(link, packet),
+            SimEvent::ToClient(link, packet) => self.on_to_client(link, packet),
             SimEvent::PollPeer(id, key) => self
                 .ready_connections
                 .push_back(ReadyConnection::Peer(id, key)),
@@ -345,9 +343,9 @@ impl Simulation {
     }
 
     /// Queues an event until its busy process resumes.
-    fn queue_for_busy_process(&mut self, id: ProcessId, happening: SimEvent) {
+    fn queue_for_busy_process(&mut self, id: ProcessId, event: SimEvent) {
         let process = self.process_mut(id);
-        process.queued_events.push_back(happening);
+        process.queued_events.push_back(event);
         if !process.is_resume_scheduled {
             process.is_resume_scheduled = true;
             let until = process.busy_until.max(self.now);
@@ -358,10 +356,10 @@ impl Simulation {
     fn resume(&mut self, id: ProcessId) {
         self.process_mut(id).is_resume_scheduled = false;
         while self.process(id).busy_until <= self.now {
-            let Some(happening) = self.process_mut(id).queued_events.pop_front() else {
+            let Some(event) = self.process_mut(id).queued_events.pop_front() else {
                 return;
             };
-            self.handle_event(happening, Some(id));
+            self.handle_event(event, Some(id));
         }
         let process = self.process_mut(id);
         if !process.queued_events.is_empty() {
@@ -372,8 +370,8 @@ impl Simulation {
     }
 
     /// Returns the process that must be responsive to handle the event, if any.
-    fn target_process(&self, happening: &SimEvent) -> Option<ProcessId> {
-        let process = match happening {
+    fn target_process(&self, event: &SimEvent) -> Option<ProcessId> {
+        let process = match event {
             SimEvent::Tick(id)
             | SimEvent::Stop(id)
             | SimEvent::DiskWorkDone(id, ..)
@@ -396,9 +394,9 @@ impl Simulation {
     }
 
     fn poll_ready_connections(&mut self) {
-        while let Some(stirred) = self.ready_connections.pop_front() {
-            match stirred {
-                _ if self.queue_if_blocked(&stirred) => {}
+        while let Some(connection) = self.ready_connections.pop_front() {
+            match connection {
+                _ if self.queue_if_blocked(&connection) => {}
                 ReadyConnection::Peer(id, key) => self.poll_peer(id, &key),
                 ReadyConnection::Link(link) => self.poll_link(link),
             }
@@ -420,14 +418,16 @@ impl Simulation {
     }
 
     /// Returns the monotonic time of a process.
-    // RENAME instant_of local_instant
-    fn instant_of(&self, id: ProcessId) -> Instant {
-        self.process(id).clock.local(self.now)
+    fn local_instant(&self, id: ProcessId) -> Instant {
+        self.process(id).clock.to_local_time(self.now)
     }
 
     /// Converts a process's monotonic time to simulation time, but no earlier than now.
     fn to_simulation_time(&self, id: ProcessId, local: Instant) -> Instant {
-        self.process(id).clock.simulation(local).max(self.now)
+        self.process(id)
+            .clock
+            .to_simulation_time(local)
+            .max(self.now)
     }
 
     fn name(&self, id: NodeId) -> Arc<str> {
@@ -444,18 +444,18 @@ impl Simulation {
         }
         let at = self.now;
         let Some(running) = self.node(id) else { return };
-        if running.due > at && running.due != Instant::NEVER {
+        if running.next_tick_at > at && running.next_tick_at != Instant::NEVER {
             return;
         }
-        running.due = Instant::NEVER;
-        let again = if running.last_tick.0 == at {
+        running.next_tick_at = Instant::NEVER;
+        let repeats = if running.last_tick.0 == at {
             running.last_tick.1 + 1
         } else {
             0
         };
-        running.last_tick = (at, again);
+        running.last_tick = (at, repeats);
         assert!(
-            again < TICKS_AT_ONCE_MAX,
+            repeats < TICKS_PER_INSTANT_MAX,
             "{} of {} keeps requesting ticks without letting time advance",
             running.name,
             id.process
@@ -493,10 +493,10 @@ impl Simulation {
                 }
                 Output::Call(call) => self.call(id, call),
                 Output::Disconnect(connections) => self.disconnect(id, connections),
-                Output::Resolve(host) => self.prefetch(id, &host),
+                Output::Resolve(host) => self.prefetch_address(id, &host),
                 Output::Flush(job, files) => self.begin_flush(id, job, files),
-                Output::Run(id_of_job, job) => {
-                    self.begin_disk_work(id, id_of_job, DiskWork::Job(job));
+                Output::Run(job_id, job) => {
+                    self.begin_disk_work(id, job_id, DiskWork::Job(job));
                 }
                 Output::Defer(job) => self.defer(id, job),
                 Output::Zookeeper(request) => self.send_to_zookeeper(id, request),
@@ -507,8 +507,8 @@ impl Simulation {
                 Output::WakeAt(at) => {
                     let at = self.to_simulation_time(id.process, at);
                     let Some(running) = self.node(id) else { return };
-                    if at < running.due {
-                        running.due = at;
+                    if at < running.next_tick_at {
+                        running.next_tick_at = at;
                         self.schedule(at, SimEvent::Tick(id));
                     }
                 }
@@ -534,9 +534,3 @@ impl Simulation {
 
 #[cfg(test)]
 mod tests;
-// RENAME all what text
-// RENAME all happening event
-// RENAME all parcel packet
-// RENAME all stirred connection
-// RENAME all again repeats
-// RENAME all id_of_job job_id

@@ -25,13 +25,13 @@ impl Trace {
         }
     }
 
-    pub(crate) fn line(&mut self, now: Instant, what: &fmt::Arguments<'_>) {
+    pub(crate) fn line(&mut self, now: Instant, text: &fmt::Arguments<'_>) {
         self.line.clear();
         let micros = now.0 / 1_000;
         // Writing to a `String` cannot fail.
         let _ = write!(
             self.line,
-            "{:>7}.{:06} {what}",
+            "{:>7}.{:06} {text}",
             micros / 1_000_000,
             micros % 1_000_000
         );
@@ -81,4 +81,3 @@ pub(crate) fn digest(start: u64, bytes: &[u8]) -> u64 {
         .fold(digest, |digest, &byte| mix(digest, u64::from(byte)));
     mix(digest, bytes.len() as u64)
 }
-// RENAME all what text

@@ -91,7 +91,8 @@ mod tests {
     #[test]
     fn every_target_passes_short_run() {
         for target in TARGETS {
-            let stats = run(target, 0, Budget::Inputs(400)).unwrap_or_else(|why| panic!("{why}"));
+            let stats =
+                run(target, 0, Budget::Inputs(400)).unwrap_or_else(|reason| panic!("{reason}"));
             println!("{stats}");
             assert!(
                 stats.accepted > 0,
@@ -106,4 +107,3 @@ mod tests {
         }
     }
 }
-// RENAME all why reason

@@ -16,8 +16,7 @@ use crate::targets::Target;
 const INPUT_TIME_MAX: Duration = Duration::from_secs(60);
 const WATCHDOG_INTERVAL: Duration = Duration::from_secs(1);
 /// Maximum number of bytes of a failing input to print.
-// RENAME SHOWN_BYTES PRINTED_BYTES_MAX
-const SHOWN_BYTES: usize = 400;
+const PRINTED_BYTES_MAX: usize = 400;
 
 /// Inputs that once failed, one `TARGET NUMBER REASON` per line.
 const REGRESSIONS: &str = include_str!("../kept/inputs.txt");
@@ -60,7 +59,7 @@ impl fmt::Display for RunStats {
 
 /// Runs the regression inputs, and then the inputs starting at number `from`.
 pub(crate) fn run(target: &'static Target, from: u64, budget: Budget) -> Result<RunStats, String> {
-    let begun = Instant::now();
+    let start = Instant::now();
     let mut stats = RunStats {
         name: target.name,
         inputs: 0,
@@ -77,7 +76,7 @@ pub(crate) fn run(target: &'static Target, from: u64, budget: Budget) -> Result<
     loop {
         let is_over = match budget {
             Budget::Inputs(inputs) => stats.next >= from + inputs,
-            Budget::Time(time) => begun.elapsed() >= time,
+            Budget::Time(time) => start.elapsed() >= time,
         };
         if is_over {
             break;
@@ -85,7 +84,7 @@ pub(crate) fn run(target: &'static Target, from: u64, budget: Budget) -> Result<
         run_input(target, stats.next, &watchdog, &mut stats)?;
         stats.next += 1;
     }
-    stats.elapsed = begun.elapsed();
+    stats.elapsed = start.elapsed();
     Ok(stats)
 }
 
@@ -103,23 +102,23 @@ fn run_input(
     stats: &mut RunStats,
 ) -> Result<(), String> {
     let input = Bytes::from((target.generate)(&mut Random::new(number)));
-    let failed = |why: &str| {
-        let shown = &input[..input.len().min(SHOWN_BYTES)];
+    let failed = |reason: &str| {
+        let prefix = &input[..input.len().min(PRINTED_BYTES_MAX)];
         Err(format!(
-            "{0} {number}: {why}\nreproduce with `cargo xtask fuzz --from {number} --inputs 1 \
-             {0}`; {1} bytes, starting with {shown:02x?}",
+            "{0} {number}: {reason}\nreproduce with `cargo xtask fuzz --from {number} --inputs 1 \
+             {0}`; {1} bytes, starting with {prefix:02x?}",
             target.name,
             input.len()
         ))
     };
     watchdog.begin(number);
-    let begun = Instant::now();
+    let start = Instant::now();
     let before = ALLOCATOR.total_allocated();
-    let read = catch_unwind(AssertUnwindSafe(|| (target.parse)(&input)));
+    let result = catch_unwind(AssertUnwindSafe(|| (target.parse)(&input)));
     let allocated = ALLOCATOR.total_allocated() - before;
-    let time = begun.elapsed();
+    let time = start.elapsed();
     watchdog.end();
-    let Ok(taken) = read else {
+    let Ok(is_accepted) = result else {
         return failed("the parser panicked");
     };
     let allowed = input.len() * target.bytes_per_byte + target.base_bytes;
@@ -129,7 +128,7 @@ fn run_input(
         ));
     }
     stats.inputs += 1;
-    stats.accepted += u64::from(taken);
+    stats.accepted += u64::from(is_accepted);
     stats.allocated_max = stats.allocated_max.max(allocated);
     stats.longest = stats.longest.max(time);
     Ok(())
@@ -137,11 +136,10 @@ fn run_input(
 
 /// Exits the process if an input exceeds the time limit, since it may never finish.
 struct Watchdog {
-    shared: Arc<Shared>,
+    shared: Arc<WatchdogState>,
 }
 
-// RENAME Shared WatchdogState
-struct Shared {
+struct WatchdogState {
     /// The number of the current input plus one, or 0 between inputs.
     number: AtomicU64,
     stopped: AtomicU64,
@@ -149,16 +147,16 @@ struct Shared {
 
 impl Watchdog {
     fn spawn(target: &'static str) -> Self {
-        let shared = Arc::new(Shared {
+        let shared = Arc::new(WatchdogState {
             number: AtomicU64::new(0),
             stopped: AtomicU64::new(0),
         });
-        let seen = shared.clone();
+        let state = shared.clone();
         std::thread::spawn(move || {
             let mut last = (0, Instant::now());
-            while seen.stopped.load(Ordering::Relaxed) == 0 {
+            while state.stopped.load(Ordering::Relaxed) == 0 {
                 std::thread::sleep(WATCHDOG_INTERVAL);
-                let number = seen.number.load(Ordering::Relaxed);
+                let number = state.number.load(Ordering::Relaxed);
                 if number != last.0 {
                     last = (number, Instant::now());
                 } else if number > 0 && last.1.elapsed() > INPUT_TIME_MAX {
@@ -188,9 +186,3 @@ impl Drop for Watchdog {
         self.shared.stopped.store(1, Ordering::Relaxed);
     }
 }
-// RENAME all begun start
-// RENAME all why reason
-// RENAME all shown prefix
-// RENAME all read result
-// RENAME all taken is_accepted
-// RENAME all seen state

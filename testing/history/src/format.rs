@@ -222,7 +222,7 @@ mod tests {
             high_watermark: 2,
             log_start: 0,
         };
-        let whats = [
+        let events = [
             ClientEvent::Invoke(send),
             ClientEvent::Ok(Outcome::Sent {
                 base_offset: Some(0),
@@ -233,12 +233,12 @@ mod tests {
             ClientEvent::Ok(Outcome::Committed),
         ];
         let entries: Vec<Entry> = (1_u64..)
-            .zip(whats)
-            .map(|(at, what)| Entry {
+            .zip(events)
+            .map(|(at, event)| Entry {
                 at,
                 client: "c".into(),
                 op: at,
-                event: what,
+                event,
             })
             .collect();
         let mut bytes = Vec::new();
@@ -262,5 +262,3 @@ mod tests {
         assert_eq!(Value::parse(b""), None);
     }
 }
-// RENAME all whats events
-// RENAME all what event

@@ -10,9 +10,9 @@ use script::{HistoryBuilder, anomaly_kinds, assert_only_anomaly, send_and_read};
 #[test]
 fn valid_history_has_no_anomalies() {
     assert_eq!(anomaly_kinds(&Guarantees::default(), |_| {}), []);
-    let mut script = HistoryBuilder::default();
-    script.add_valid_history();
-    let report = script.check(&Guarantees::default());
+    let mut builder = HistoryBuilder::default();
+    builder.add_valid_history();
+    let report = builder.check(&Guarantees::default());
     assert_eq!((report.acknowledged, report.read), (90, 270));
 }
 
@@ -172,26 +172,26 @@ fn detects_reads_of_unsent_and_failed_writes() {
             },
         ],
     );
-    let fails = |s: &mut HistoryBuilder, first| {
+    let failed_send = |s: &mut HistoryBuilder, first| {
         let op = s.begin_send(0, 1, first, 1);
-        let why = ClientEvent::Fail("NOT_ENOUGH_REPLICAS".into());
-        s.push("producer-1", op, why);
+        let failure = ClientEvent::Fail("NOT_ENOUGH_REPLICAS".into());
+        s.push("producer-1", op, failure);
     };
     assert_only_anomaly(
         AnomalyKind::FailedRead,
         &[
             &|s| {
-                fails(s, 1);
+                failed_send(s, 1);
                 s.poll("consumer", 0, 0, &[(0, 1, 1)]);
                 s.final_read(0, &[(0, 1, 1)]);
             },
             &|s| {
-                fails(s, 1);
+                failed_send(s, 1);
                 s.final_read(0, &[(0, 1, 1)]);
             },
             &|s| {
                 s.send(0, 2, 1, 1, 0);
-                fails(s, 1);
+                failed_send(s, 1);
                 s.final_read(0, &[(0, 2, 1), (1, 1, 1)]);
             },
         ],
@@ -335,12 +335,12 @@ fn detects_reordered_sends() {
 
 #[test]
 fn detects_records_visible_too_late_or_too_early() {
-    let promises = Guarantees {
+    let guarantees = Guarantees {
         visible_within: Some(5_000),
         ..Guarantees::default()
     };
     let late = |entries_between: usize| {
-        anomaly_kinds(&promises, |s| {
+        anomaly_kinds(&guarantees, |s| {
             s.send(0, 1, 1, 1, 0);
             for n in 0..entries_between {
                 s.push("nobody", 0, ClientEvent::Note(n.to_string()));
@@ -374,7 +374,7 @@ fn detects_records_visible_too_late_or_too_early() {
 #[test]
 fn detects_log_start_and_end_offset_violations() {
     assert_only_anomaly(
-        AnomalyKind::EndWentBack,
+        AnomalyKind::EndOffsetDecreased,
         &[
             &|s| {
                 s.end("consumer", 0, 5);
@@ -394,7 +394,7 @@ fn detects_log_start_and_end_offset_violations() {
         ],
     );
     assert_only_anomaly(
-        AnomalyKind::StartWentBack,
+        AnomalyKind::LogStartOffsetDecreased,
         &[
             &|s| {
                 s.poll_with("consumer", 0, Some(5), &[], 5..5, false);
@@ -460,7 +460,7 @@ fn detects_double_assignment_and_wrong_committed_offsets() {
         ],
     );
     assert_only_anomaly(
-        AnomalyKind::CommitWentBack,
+        AnomalyKind::CommittedOffsetDecreased,
         &[
             &|s| {
                 s.commit("a", 5);
@@ -515,19 +515,19 @@ fn detects_double_assignment_and_wrong_committed_offsets() {
 /// Deleted records may reappear after a leader change, but all later records must survive.
 #[test]
 fn detects_log_start_advancing_without_delete_request() {
-    let promises = Guarantees {
-        only_requests_delete: true,
+    let guarantees = Guarantees {
+        deletes_only_on_request: true,
         ..Guarantees::default()
     };
-    let sound = anomaly_kinds(&promises, |s| {
+    let valid = anomaly_kinds(&guarantees, |s| {
         send_and_read(s, 3);
         s.delete(0, 2);
         s.poll_with("consumer", 0, Some(2), &[(2, 1, 3)], 2..3, false);
         s.poll_with("consumer", 0, Some(3), &[], 0..3, false);
         s.final_read(0, &[(2, 1, 3)]);
     });
-    assert_eq!(sound, []);
-    let unasked: [&dyn Fn(&mut HistoryBuilder); 3] = [
+    assert_eq!(valid, []);
+    let unrequested: [&dyn Fn(&mut HistoryBuilder); 3] = [
         &|s| s.poll_with("consumer", 0, Some(2), &[], 2..2, false),
         &|s| {
             send_and_read(s, 3);
@@ -539,13 +539,13 @@ fn detects_log_start_advancing_without_delete_request() {
             s.final_read(0, &[(2, 1, 3)]);
         },
     ];
-    for write in unasked {
+    for write in unrequested {
         assert_eq!(
-            anomaly_kinds(&promises, write),
-            [AnomalyKind::DeletedUnasked]
+            anomaly_kinds(&guarantees, write),
+            [AnomalyKind::UnrequestedDeletion]
         );
     }
-    let lost = anomaly_kinds(&promises, |s| {
+    let lost = anomaly_kinds(&guarantees, |s| {
         s.send(0, 1, 1, 3, 0);
         s.delete(0, 1);
         s.poll_with("consumer", 0, Some(1), &[(1, 1, 2)], 1..3, false);
@@ -566,11 +566,11 @@ fn loss_outside_guarantees_is_not_reported() {
         };
         assert_eq!(anomaly_kinds(&Guarantees::default(), lost), []);
     }
-    let promises = Guarantees {
-        acks_one_survives: true,
+    let guarantees = Guarantees {
+        acks_one_records_survive: true,
         ..Guarantees::default()
     };
-    let lost = anomaly_kinds(&promises, |s| {
+    let lost = anomaly_kinds(&guarantees, |s| {
         let op = s.send_with(0, 1, 1, 1, 1, false);
         s.sent(1, op, 0);
         s.final_read(0, &[]);
@@ -582,8 +582,8 @@ fn loss_outside_guarantees_is_not_reported() {
         s.final_read(0, &[(2, 1, 3)]);
     });
     assert_eq!(deleted, []);
-    let promises = Guarantees {
-        committed_survives: false,
+    let guarantees = Guarantees {
+        committed_records_survive: false,
         ..Guarantees::default()
     };
     let unclean = |s: &mut HistoryBuilder| {
@@ -592,12 +592,6 @@ fn loss_outside_guarantees_is_not_reported() {
         s.send(0, 2, 1, 1, 0);
         s.final_read(0, &[(0, 2, 1)]);
     };
-    assert_eq!(anomaly_kinds(&promises, unclean), []);
+    assert_eq!(anomaly_kinds(&guarantees, unclean), []);
     assert_ne!(anomaly_kinds(&Guarantees::default(), unclean), []);
 }
-// RENAME all promises guarantees
-// RENAME all why failure
-// RENAME all script builder
-// RENAME all sound valid
-// RENAME all unasked unrequested
-// RENAME all fails failed_send

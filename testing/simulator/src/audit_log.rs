@@ -53,10 +53,9 @@ impl AuditEvent {
 }
 
 /// The `tracing` layer that collects the events. It must be filtered to the audit target.
-// RENAME Capture AuditCaptureLayer
-pub(crate) struct Capture;
+pub(crate) struct AuditCaptureLayer;
 
-impl<S: Subscriber> Layer<S> for Capture {
+impl<S: Subscriber> Layer<S> for AuditCaptureLayer {
     fn on_event(&self, event: &Event<'_>, _: Context<'_, S>) {
         EVENTS.with_borrow_mut(|events| {
             let Some(events) = events else { return };
@@ -74,8 +73,7 @@ impl<S: Subscriber> Layer<S> for Capture {
 
 /// One resource that a request accesses, described as in the audit log.
 #[derive(Clone, PartialEq, Eq, Debug)]
-// RENAME Subject AuditSubject
-pub(crate) struct Subject {
+pub(crate) struct AuditSubject {
     pub(crate) api: ApiKey,
     /// The type and name, such as `TOPIC orders`.
     pub(crate) resource: String,
@@ -85,7 +83,7 @@ pub(crate) struct Subject {
     pub(crate) acl: Option<Acl>,
 }
 
-impl Subject {
+impl AuditSubject {
     pub(crate) fn new(api: ApiKey, resource: Resource<'_>, action: Option<&'static str>) -> Self {
         Self {
             api,
@@ -109,8 +107,7 @@ impl Subject {
 
 /// What a client can infer about its request from the response.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-// RENAME Conclusion RequestOutcome
-pub(crate) enum Conclusion {
+pub(crate) enum RequestOutcome {
     /// This request changed the metadata.
     Changed,
     /// The request succeeded, but the metadata may have been in the requested state already.
@@ -123,7 +120,7 @@ pub(crate) enum Conclusion {
     Unknown,
 }
 
-impl Conclusion {
+impl RequestOutcome {
     pub(crate) fn from_error(error: ErrorCode) -> Self {
         match error {
             ErrorCode::TopicAuthorizationFailed
@@ -139,8 +136,8 @@ impl Conclusion {
 /// One attempt of a client to send a request.
 #[derive(Clone, Debug)]
 pub(crate) struct AuditedRequest {
-    pub(crate) subject: Subject,
+    pub(crate) subject: AuditSubject,
     /// The sequence numbers at which the request was sent and completed.
     pub(crate) period: Range<u64>,
-    pub(crate) conclusion: Conclusion,
+    pub(crate) conclusion: RequestOutcome,
 }

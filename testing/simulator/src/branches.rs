@@ -32,14 +32,12 @@ pub(crate) const BRANCHES: [&str; 21] = [
 ];
 
 thread_local! {
-    // RENAME REACHED COUNTS
-    static REACHED: RefCell<BTreeMap<&'static str, u64>> = const { RefCell::new(BTreeMap::new()) };
+    static COUNTS: RefCell<BTreeMap<&'static str, u64>> = const { RefCell::new(BTreeMap::new()) };
 }
 
 /// Returns and resets the counts of this thread. A history runs entirely on one thread.
-// RENAME take take_counts
-pub(crate) fn take() -> BTreeMap<&'static str, u64> {
-    REACHED.take()
+pub(crate) fn take_counts() -> BTreeMap<&'static str, u64> {
+    COUNTS.take()
 }
 
 /// The `tracing` layer that counts events by name. It must be filtered to [`BRANCHES`].
@@ -47,7 +45,6 @@ pub(crate) struct BranchCounter;
 
 impl<S: Subscriber> Layer<S> for BranchCounter {
     fn on_event(&self, event: &Event<'_>, _: Context<'_, S>) {
-        REACHED
-            .with_borrow_mut(|reached| *reached.entry(event.metadata().name()).or_default() += 1);
+        COUNTS.with_borrow_mut(|reached| *reached.entry(event.metadata().name()).or_default() += 1);
     }
 }

@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 use clap::Parser;
 
 use crate::histories::{
-    EDITION, Fault, LIVENESS_CHECKED, LastingFault, Outcome, Plan, run, shrink,
+    Fault, LATEST_EDITION, LIVENESS_CHECKED, LastingFault, Outcome, Plan, run, shrink,
 };
 use crate::{branches, logging};
 
@@ -47,7 +47,7 @@ struct Options {
     #[arg(long, value_name = "N", default_value_t = available_cores())]
     cores: usize,
     /// The edition of the plans, which determines the meaning of a seed
-    #[arg(long, value_name = "N", default_value_t = EDITION)]
+    #[arg(long, value_name = "N", default_value_t = LATEST_EDITION)]
     edition: u32,
     /// With --seed: write the trace to FILE, and the client history as JSON lines to FILE.history
     #[arg(long, value_name = "FILE")]
@@ -97,10 +97,10 @@ impl Summary {
         let faults = outcome
             .counters
             .iter()
-            .filter(|(what, _)| classes.contains(what));
+            .filter(|(name, _)| classes.contains(name));
         self.faults.push(faults.map(|(_, count)| count).sum());
-        for (what, count) in outcome.counters {
-            *self.counters.entry(what).or_default() += count;
+        for (name, count) in outcome.counters {
+            *self.counters.entry(name).or_default() += count;
         }
         if !outcome.violations.is_empty() {
             self.failures.push((seed, outcome.violations));
@@ -110,8 +110,8 @@ impl Summary {
 
 /// Runs a history and reports a panic as a violation.
 fn run_catching_panics(plan: &Plan, keeps_trace: bool) -> Outcome {
-    let ran = catch_unwind(AssertUnwindSafe(|| run(plan, keeps_trace)));
-    ran.unwrap_or_else(|panic| {
+    let result = catch_unwind(AssertUnwindSafe(|| run(plan, keeps_trace)));
+    result.unwrap_or_else(|panic| {
         let text = panic.downcast_ref::<String>().cloned();
         let text = text.or_else(|| panic.downcast_ref::<&str>().map(|text| (*text).to_owned()));
         Outcome {
@@ -138,8 +138,8 @@ impl Watchdog {
     /// Starts a thread that prints the seed and exits the process if a history is stuck. There is
     /// no other way to stop the stuck thread.
     fn start(edition: u32) -> Self {
-        let under_way = Self::default();
-        let watched = under_way.clone();
+        let watchdog = Self::default();
+        let watched = watchdog.clone();
         std::thread::spawn(move || {
             loop {
                 std::thread::sleep(Duration::from_secs(1));
@@ -153,7 +153,7 @@ impl Watchdog {
                 }
             }
         });
-        under_way
+        watchdog
     }
 
     fn seeds(&self) -> MutexGuard<'_, BTreeMap<u64, Instant>> {
@@ -176,40 +176,40 @@ fn new_seed() -> u64 {
 }
 
 fn run_many(options: &Options, from: u64) -> Summary {
-    let began = Instant::now();
+    let start = Instant::now();
     let next = AtomicU64::new(0);
     let stop = AtomicBool::new(false);
-    let sum = Mutex::new(Summary::default());
-    let under_way = Watchdog::start(options.edition);
+    let summary = Mutex::new(Summary::default());
+    let watchdog = Watchdog::start(options.edition);
     std::thread::scope(|scope| {
         for _ in 0..options.cores {
             scope.spawn(|| {
-                while began.elapsed() < options.time_limit() && !stop.load(Ordering::Relaxed) {
+                while start.elapsed() < options.time_limit() && !stop.load(Ordering::Relaxed) {
                     let number = next.fetch_add(1, Ordering::Relaxed);
                     if options.histories.is_some_and(|limit| number >= limit) {
                         return;
                     }
                     let seed = from + number * options.step.max(1);
-                    under_way.begin(seed);
+                    watchdog.begin(seed);
                     let outcome =
                         run_catching_panics(&Plan::from_edition(options.edition, seed), false);
-                    under_way.end(seed);
-                    let mut sum = sum.lock().unwrap_or_else(PoisonError::into_inner);
+                    watchdog.end(seed);
+                    let mut summary = summary.lock().unwrap_or_else(PoisonError::into_inner);
                     if let Some(line) = outcome.violations.first() {
                         println!(
                             "BROKEN seed {seed}: {line}\n  reproduce: {}",
                             reproduction_command(options.edition, seed)
                         );
                     }
-                    sum.add(seed, outcome);
-                    if sum.failures.len() >= options.broken {
+                    summary.add(seed, outcome);
+                    if summary.failures.len() >= options.broken {
                         stop.store(true, Ordering::Relaxed);
                     }
                 }
             });
         }
     });
-    sum.into_inner().unwrap_or_else(PoisonError::into_inner)
+    summary.into_inner().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// Prints the trace digest of each seed, in seed order.
@@ -250,40 +250,41 @@ fn median(numbers: &mut [u64]) -> u64 {
 }
 
 /// Prints the summary. Returns the fault classes and recovery branches that no history reached.
-// RENAME report print_summary
-fn report(sum: &mut Summary, edition: u32, took: Duration) -> Vec<&'static str> {
-    let minutes = took.as_secs_f64() / 60.0;
+fn print_summary(summary: &mut Summary, edition: u32, elapsed: Duration) -> Vec<&'static str> {
+    let minutes = elapsed.as_secs_f64() / 60.0;
     println!(
         "{} histories in {:.1} s: {:.0} a minute, {:.1} simulated hours",
-        sum.histories,
-        took.as_secs_f64(),
-        sum.histories as f64 / minutes,
-        sum.simulated.as_secs_f64() / 3600.0
+        summary.histories,
+        elapsed.as_secs_f64(),
+        summary.histories as f64 / minutes,
+        summary.simulated.as_secs_f64() / 3600.0
     );
     println!(
         "median history: {} events, {} acknowledged records, {} faults, {} leaderships",
-        median(&mut sum.events),
-        median(&mut sum.acknowledged),
-        median(&mut sum.faults),
-        median(&mut sum.leaderships)
+        median(&mut summary.events),
+        median(&mut summary.acknowledged),
+        median(&mut summary.faults),
+        median(&mut summary.leaderships)
     );
-    sum.write_waits.sort_unstable();
-    for (wait, seed) in sum.write_waits.iter().rev().take(3) {
+    summary.write_waits.sort_unstable();
+    for (wait, seed) in summary.write_waits.iter().rev().take(3) {
         println!("a write waited {wait:.1?} despite a healthy majority: seed {seed}");
     }
-    for (what, count) in &sum.counters {
-        println!("  {count:>8} x {what}");
+    for (name, count) in &summary.counters {
+        println!("  {count:>8} x {name}");
     }
-    let never: Vec<&'static str> = Fault::classes()
+    let unreached: Vec<&'static str> = Fault::classes()
         .into_iter()
-        .filter(|class| edition >= LastingFault::EDITION || !LastingFault::CLASSES.contains(class))
+        .filter(|class| {
+            edition >= LastingFault::FIRST_EDITION || !LastingFault::CLASSES.contains(class)
+        })
         .chain(branches::BRANCHES)
-        .filter(|class| !sum.counters.contains_key(class))
+        .filter(|class| !summary.counters.contains_key(class))
         .collect();
-    if !never.is_empty() {
-        println!("never reached: {}", never.join(", "));
+    if !unreached.is_empty() {
+        println!("never reached: {}", unreached.join(", "));
     }
-    never
+    unreached
 }
 
 fn run_one(edition: u32, seed: u64, trace: Option<&str>) -> Result<(), String> {
@@ -310,10 +311,10 @@ fn run_one(edition: u32, seed: u64, trace: Option<&str>) -> Result<(), String> {
     if outcome.violations.is_empty() {
         return Ok(());
     }
-    let small = shrink(&plan, 60);
-    println!("shrunk:\n{small}");
-    let again = run_catching_panics(&small, true);
-    for entry in again.history.iter().rev().take(40).rev() {
+    let shrunk = shrink(&plan, 60);
+    println!("shrunk:\n{shrunk}");
+    let shrunk_outcome = run_catching_panics(&shrunk, true);
+    for entry in shrunk_outcome.history.iter().rev().take(40).rev() {
         println!("{}", serde_json::to_string(entry).unwrap_or_default());
     }
     let mut lines = outcome.violations;
@@ -335,15 +336,15 @@ fn execute(options: &Options) -> Result<(), String> {
     }
     let from = options.from.unwrap_or_else(new_seed);
     println!("from seed {from}");
-    let began = Instant::now();
-    let mut sum = run_many(options, from);
-    let never = report(&mut sum, options.edition, began.elapsed());
-    match sum.failures.len() {
-        0 if options.time_limit() >= FULL_COVERAGE_DURATION && !never.is_empty() => {
-            Err(format!("no history reached: {}", never.join(", ")))
+    let start = Instant::now();
+    let mut summary = run_many(options, from);
+    let unreached = print_summary(&mut summary, options.edition, start.elapsed());
+    match summary.failures.len() {
+        0 if options.time_limit() >= FULL_COVERAGE_DURATION && !unreached.is_empty() => {
+            Err(format!("no history reached: {}", unreached.join(", ")))
         }
         0 => {
-            println!("{} histories, no invariant violations", sum.histories);
+            println!("{} histories, no invariant violations", summary.histories);
             Ok(())
         }
         count => Err(format!("{count} histories violated an invariant")),
@@ -361,12 +362,3 @@ pub fn main() -> ExitCode {
         }
     }
 }
-// RENAME all what name
-// RENAME all ran result
-// RENAME all under_way watchdog
-// RENAME all began start
-// RENAME all sum summary
-// RENAME all took elapsed
-// RENAME all never unreached
-// RENAME all small shrunk
-// RENAME all again shrunk_outcome

@@ -80,9 +80,8 @@ fn controller_id(member: usize) -> BrokerId {
 }
 
 /// Returns the value of `controller.quorum.voters`, with consecutive IDs from `first`.
-// RENAME local first first_id
-fn voters(first: usize, controllers: usize) -> String {
-    let voter = |voter| format!("{}@{}:{CONTROLLER_PORT}", first + voter, host(voter));
+fn voters(first_id: usize, controllers: usize) -> String {
+    let voter = |voter| format!("{}@{}:{CONTROLLER_PORT}", first_id + voter, host(voter));
     (0..controllers).map(voter).collect::<Vec<_>>().join(",")
 }
 
@@ -132,27 +131,26 @@ fn listener(member: usize, name: &str, port: u16, privileged: bool) -> SimListen
 }
 
 /// Returns the broker's listeners, excluding the controller listeners.
-// RENAME local own listeners
 fn broker_listeners(member: usize, config: &BrokerConfig) -> Vec<SimListener> {
     let all = config.listeners.iter();
-    let own = all.filter(|it| !config.controller_listener_names.contains(&it.name));
-    own.map(|it| {
-        let privileged = it.name == config.inter_broker_listener_name;
-        SimListener {
-            has_sasl: it.protocol.has_sasl(),
-            ..listener(member, &it.name, it.port, privileged)
-        }
-    })
-    .collect()
+    let listeners = all.filter(|it| !config.controller_listener_names.contains(&it.name));
+    listeners
+        .map(|it| {
+            let privileged = it.name == config.inter_broker_listener_name;
+            SimListener {
+                has_sasl: it.protocol.has_sasl(),
+                ..listener(member, &it.name, it.port, privileged)
+            }
+        })
+        .collect()
 }
 
-// RENAME node_ports node_environment
-fn node_ports(ports: environment_sim::SimEnvironment) -> node::NodeEnvironment {
+fn node_environment(environment: environment_sim::SimEnvironment) -> node::NodeEnvironment {
     node::NodeEnvironment {
-        disk: Arc::new(ports.disk),
-        entropy: Arc::new(ports.entropy),
-        now: ports.clock.now(),
-        clock: Arc::new(ports.clock),
+        disk: Arc::new(environment.disk),
+        entropy: Arc::new(environment.entropy),
+        now: environment.clock.now(),
+        clock: Arc::new(environment.clock),
         key_servers: Arc::new(node::NoKeyServers),
         security: Arc::new(broker::NoSecurityPlatform),
     }
@@ -165,32 +163,37 @@ fn voter_lookups(config: &BrokerConfig) -> Vec<Output> {
 }
 
 /// Creates a controller that uses the in-memory store.
-// RENAME local run incarnation_id
 fn new_in_memory_controller(
     config: &BrokerConfig,
-    ports: &node::NodeEnvironment,
+    environment: &node::NodeEnvironment,
     store: &Memory,
     (member, controllers): (usize, usize),
-    first: &mut Vec<Output>,
+    initial_outputs: &mut Vec<Output>,
 ) -> Result<Arc<Controller>, String> {
-    let listens = |voter: usize| Endpoint {
+    let endpoint_of = |voter: usize| Endpoint {
         host: host(voter),
         port: CONTROLLER_PORT,
     };
-    let voters = (0..controllers).map(|it| (controller_id(it), listens(it)));
-    let mut run = [0; 16];
-    ports.entropy.fill(&mut run);
+    let voters = (0..controllers).map(|it| (controller_id(it), endpoint_of(it)));
+    let mut incarnation_id = [0; 16];
+    environment.entropy.fill(&mut incarnation_id);
     let defaults = ControllerSettings::new(
         controller_id(member),
         voters.collect(),
         config.metadata_log_dir.clone(),
-        Uuid(run),
+        Uuid(incarnation_id),
         CLUSTER_ID.to_string(),
     );
     let settings = node::controller_settings(config, defaults);
-    let entropy = Arc::clone(&ports.entropy);
-    let made = Controller::in_memory(settings, store.clone(), entropy, ports.now, first);
-    made.map(Arc::new).map_err(|error| error.to_string())
+    let entropy = Arc::clone(&environment.entropy);
+    let controller = Controller::in_memory(
+        settings,
+        store.clone(),
+        entropy,
+        environment.now,
+        initial_outputs,
+    );
+    controller.map(Arc::new).map_err(|error| error.to_string())
 }
 
 impl Cluster {
@@ -232,12 +235,12 @@ impl Cluster {
 
     /// Creates a stopped cluster that stores its metadata in ZooKeeper.
     #[must_use]
-    pub fn on_zookeeper(settings: &ClusterSettings, ensemble: SimZookeeperSettings) -> Self {
+    pub fn on_zookeeper(settings: &ClusterSettings, zookeeper: SimZookeeperSettings) -> Self {
         let mut cluster = Self::with_controllers(settings, 0);
-        cluster.simulation.add_zookeeper(ensemble);
-        for (member, known) in cluster.members.iter_mut().enumerate() {
+        cluster.simulation.add_zookeeper(zookeeper);
+        for (member, node) in cluster.members.iter_mut().enumerate() {
             let name = host(member);
-            known.properties = format!(
+            node.properties = format!(
                 "broker.id={}\n\
                  listeners=PLAINTEXT://{name}:{PORT}\n\
                  zookeeper.connect=zk:2181\n\
@@ -281,17 +284,13 @@ impl Cluster {
 
     /// Gives the stopped node `member` the ID of node `source`, as if its configuration had been
     /// copied.
-    // RENAME copy_id copy_node_id
-    // RENAME local of source
-    // RENAME local own old_line
-    // RENAME local copied new_line
-    pub fn copy_id(&mut self, member: usize, of: usize) {
-        let (own, copied) = (
+    pub fn copy_node_id(&mut self, member: usize, source: usize) {
+        let (old_line, new_line) = (
             format!("node.id={}\n", member + 1),
-            format!("node.id={}\n", of + 1),
+            format!("node.id={}\n", source + 1),
         );
         let properties = &mut self.members[member].properties;
-        *properties = properties.replace(&own, &copied);
+        *properties = properties.replace(&old_line, &new_line);
     }
 
     /// Returns the number of nodes.
@@ -323,23 +322,23 @@ impl Cluster {
     }
 
     /// Creates a node's controller if it has a handle to the in-memory store.
-    // RENAME local place position
     fn in_memory_controller(
         &self,
         member: usize,
         config: &BrokerConfig,
-        ports: &node::NodeEnvironment,
+        environment: &node::NodeEnvironment,
     ) -> Result<Option<ControllerParts>, String> {
         let Some(store) = &self.members[member].memory_store else {
             return Ok(None);
         };
         let controllers = self.members.iter().filter(|it| it.memory_store.is_some());
-        let place = (member, controllers.count());
-        let mut first = Vec::new();
-        let node = new_in_memory_controller(config, ports, store, place, &mut first)?;
+        let position = (member, controllers.count());
+        let mut initial_outputs = Vec::new();
+        let node =
+            new_in_memory_controller(config, environment, store, position, &mut initial_outputs)?;
         Ok(Some(ControllerParts {
             node,
-            initial_outputs: first,
+            initial_outputs,
         }))
     }
 
@@ -350,8 +349,7 @@ impl Cluster {
 
     /// Selects whether a node advertises the API versions of the previous release after its next
     /// start.
-    // RENAME change_release set_previous_release
-    pub fn change_release(&mut self, member: usize, is_older: bool) {
+    pub fn set_previous_release(&mut self, member: usize, is_older: bool) {
         self.members[member].runs_previous_release = is_older;
     }
 
@@ -361,14 +359,14 @@ impl Cluster {
             if self.members[member].runs_previous_release {
                 spec.node = Arc::new(PreviousReleaseNode::new(spec.node.clone()));
             }
-            if let Some(seen) = &self.observations {
-                let (node, seen) = (spec.node.clone(), seen.clone());
+            if let Some(observations) = &self.observations {
+                let (node, observations) = (spec.node.clone(), observations.clone());
                 let name = spec.name;
                 spec.node = Arc::new(ObservedNode {
                     member,
                     name,
                     node,
-                    observations: seen,
+                    observations,
                 });
             }
         }
@@ -387,7 +385,6 @@ impl Cluster {
     }
 
     /// Starts a node. On failure, returns the error message that the process would print.
-    // RENAME local own local
     pub fn start(&mut self, member: usize) -> Result<(), String> {
         let process = self.process(member);
         let parsed = Properties::parse(&self.members[member].properties);
@@ -400,41 +397,46 @@ impl Cluster {
                     .collect::<Vec<_>>()
                     .join("; ")
             })?;
-        let ports = node_ports(self.simulation.environment(process));
+        let environment = node_environment(self.simulation.environment(process));
         self.simulation
             .set_credentials(process, node::node_credentials(&config));
         let sasl = config.sasl.clone();
-        let own = self.in_memory_controller(member, &config, &ports)?;
+        let local = self.in_memory_controller(member, &config, &environment)?;
         let lookups = voter_lookups(&config);
         let listeners = broker_listeners(member, &config);
-        let assembled = node::assemble(config, &ports).map_err(|error| error.to_string())?;
-        let (broker, controller) = (assembled.broker, assembled.controller.or(own));
+        let assembled = node::assemble(config, &environment).map_err(|error| error.to_string())?;
+        let (broker, controller) = (assembled.broker, assembled.controller.or(local));
         let mut nodes = Vec::new();
         let running = controller
             .as_ref()
             .map(|controller| controller.node.clone());
         let mut node = broker.clone().map(|broker| broker as Arc<dyn Node>);
-        let mut first = Vec::new();
+        let mut initial_outputs = Vec::new();
         if let Some(controller) = controller {
             if let Some(combined) = assembled.combined {
                 node = Some(combined);
-                first = controller.initial_outputs;
+                initial_outputs = controller.initial_outputs;
             } else {
                 let has_sasl = sasl.contains_key("CONTROLLER");
-                let own = listener(member, "CONTROLLER", CONTROLLER_PORT, true);
+                let local = listener(member, "CONTROLLER", CONTROLLER_PORT, true);
                 nodes.push(NodeSpec {
                     name: "controller",
-                    node: node::guard_controller(controller.node, sasl, broker.as_deref(), &ports),
+                    node: node::guard_controller(
+                        controller.node,
+                        sasl,
+                        broker.as_deref(),
+                        &environment,
+                    ),
                     initial_outputs: controller.initial_outputs,
-                    listeners: vec![SimListener { has_sasl, ..own }],
+                    listeners: vec![SimListener { has_sasl, ..local }],
                 });
             }
         }
         if let (Some(node), Some(broker)) = (node, &broker) {
             nodes.push(NodeSpec {
                 name: "broker",
-                node: node::guard_broker(node, broker, &ports),
-                initial_outputs: first,
+                node: node::guard_broker(node, broker, &environment),
+                initial_outputs,
                 listeners,
             });
         }
@@ -465,13 +467,12 @@ impl Cluster {
     }
 
     /// Cleans up after a node whose process exited on its own, and returns the exit reason.
-    // RENAME local gone exited
     pub fn reap(&mut self, member: usize) -> Option<String> {
         let reason = self.simulation.exited(self.process(member))?.to_owned();
-        let gone = &mut self.members[member];
-        gone.broker.take()?;
-        gone.controller = None;
-        gone.unowned_directories.clear();
+        let exited = &mut self.members[member];
+        exited.broker.take()?;
+        exited.controller = None;
+        exited.unowned_directories.clear();
         self.leave_store(member);
         Some(reason)
     }
@@ -559,8 +560,8 @@ impl Cluster {
     /// Starts a process for clients that record their operations in `recorder`.
     pub fn start_clients(&mut self, recorder: Recorder) -> (ProcessId, Arc<Clients>) {
         let process = self.simulation.add_process("clients");
-        let logins = self.client_credentials();
-        self.simulation.set_credentials(process, logins);
+        let credentials = self.client_credentials();
+        self.simulation.set_credentials(process, credentials);
         let random = self.simulation.random().fork(0x0c11_e575);
         let clients = Arc::new(Clients::new(self.members.len(), random, recorder));
         let node = NodeSpec {
@@ -576,8 +577,8 @@ impl Cluster {
     /// Starts a process with the consumers of one group.
     pub fn start_group(&mut self, settings: GroupSettings) -> Arc<GroupWorkload> {
         let process = self.simulation.add_process("consumers");
-        let logins = self.client_credentials();
-        self.simulation.set_credentials(process, logins);
+        let credentials = self.client_credentials();
+        self.simulation.set_credentials(process, credentials);
         let random = self.simulation.random().fork(0x06e0_00b5);
         let consumers = Arc::new(GroupWorkload::new(settings, self.bootstrap.clone(), random));
         let node = NodeSpec {
@@ -590,11 +591,3 @@ impl Cluster {
         consumers
     }
 }
-// RENAME all ports environment
-// RENAME all made controller
-// RENAME all ensemble zookeeper
-// RENAME all known node
-// RENAME all seen observations
-// RENAME all logins credentials
-// RENAME all first initial_outputs
-// RENAME all listens endpoint_of

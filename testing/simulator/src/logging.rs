@@ -7,7 +7,7 @@ use tracing_subscriber::filter::{EnvFilter, filter_fn};
 use tracing_subscriber::layer::{Layer, SubscriberExt};
 use tracing_subscriber::util::SubscriberInitExt;
 
-use crate::audit_log::Capture;
+use crate::audit_log::AuditCaptureLayer;
 use crate::branches::{BRANCHES, BranchCounter};
 
 /// Installs the global subscriber, which counts recovery branches and captures audit events. It
@@ -26,7 +26,7 @@ pub fn install(filter: Option<&str>) {
             .with_ansi(false);
         tracing_subscriber::registry()
             .with(BranchCounter.with_filter(filter_fn(|event| BRANCHES.contains(&event.name()))))
-            .with(Capture.with_filter(filter_fn(|event| event.target() == AUDIT)))
+            .with(AuditCaptureLayer.with_filter(filter_fn(|event| event.target() == AUDIT)))
             .with(filter.map(|filter| print.with_filter(filter)))
             .init();
         // A test on another thread may have disabled a call site during the installation.

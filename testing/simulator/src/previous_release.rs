@@ -45,10 +45,13 @@ impl PreviousReleaseNode {
     }
 
     fn rewrite_response(&self, id: RequestId, frame: &mut Frame) {
-        let mut asked = self.pending.lock().unwrap_or_else(PoisonError::into_inner);
-        let found = asked.range((id, i16::MIN)..=(id, i16::MAX)).next().copied();
-        let Some((id, version)) = found else { return };
-        asked.remove(&(id, version));
+        let mut pending = self.pending.lock().unwrap_or_else(PoisonError::into_inner);
+        let entry = pending
+            .range((id, i16::MIN)..=(id, i16::MAX))
+            .next()
+            .copied();
+        let Some((id, version)) = entry else { return };
+        pending.remove(&(id, version));
         let bytes = frame.clone().into_bytes().expect("in memory");
         let (correlation_id, mut response) = decode_response::<ApiVersionsRequest>(version, bytes)
             .expect("the node's response is valid");
@@ -80,8 +83,8 @@ impl Node for PreviousReleaseNode {
                 return Reply::Close(format!("API {} has no version {version}", header.api_key));
             }
             if header.api_key == ApiKey::ApiVersions.code() {
-                let mut asked = self.pending.lock().unwrap_or_else(PoisonError::into_inner);
-                asked.insert((id, version));
+                let mut pending = self.pending.lock().unwrap_or_else(PoisonError::into_inner);
+                pending.insert((id, version));
             }
         }
         let mut reply = self.node.handle(now, from, id, request, out);
@@ -102,5 +105,3 @@ impl Node for PreviousReleaseNode {
         self.rewrite_responses(out);
     }
 }
-// RENAME all asked pending
-// RENAME all found entry

@@ -10,23 +10,22 @@ const GOLDEN_FILES: [(&str, &str); 2] = [
 
 /// Regenerates the golden files. Requires Java and Kafka's jars.
 pub(crate) fn run(root: &Path, jars: &Path) -> Result<(), String> {
-    for (what, target) in GOLDEN_FILES {
+    for (kind, target) in GOLDEN_FILES {
         let target = root.join(target);
         std::fs::create_dir_all(target.parent().unwrap_or(root)).map_err(|e| e.to_string())?;
         let status = Command::new("java")
             .arg("-cp")
             .arg(jars.join("*"))
             .arg(root.join("testing/conformance/golden/Golden.java"))
-            .arg(what)
+            .arg(kind)
             .arg(&target)
             .status()
             .map_err(|e| format!("java: {e}"))?;
         if !status.success() {
             return Err(format!(
-                "cannot generate the golden {what} messages: {status}"
+                "cannot generate the golden {kind} messages: {status}"
             ));
         }
     }
     Ok(())
 }
-// RENAME all what kind

@@ -74,13 +74,13 @@ impl JarSchemas {
 
     /// Returns the schemas that match `predicate`, sorted by API key or record type.
     fn select(&self, predicate: impl Fn(&str, &Message) -> bool) -> Vec<&Message> {
-        let chosen = self
+        let selected = self
             .0
             .values()
             .filter(|(jar, message)| predicate(jar, message));
-        let mut chosen: Vec<&Message> = chosen.map(|(_, message)| message).collect();
-        chosen.sort_by_key(|message| (message.key, message.kind.clone()));
-        chosen
+        let mut selected: Vec<&Message> = selected.map(|(_, message)| message).collect();
+        selected.sort_by_key(|message| (message.key, message.kind.clone()));
+        selected
     }
 }
 
@@ -88,9 +88,10 @@ impl JarSchemas {
 pub(crate) fn convert_schemas(directory: &Path) -> Result<Files, String> {
     let jars = JarSchemas::read(directory)?;
     let mut files = Files::new();
-    let mut add = |path: &str, what: &str, messages: &[&Message]| {
-        let head =
-            format!("{what}, as in Kafka {RELEASE}. Written by `cargo xtask codegen --jars`.");
+    let mut add = |path: &str, description: &str, messages: &[&Message]| {
+        let head = format!(
+            "{description}, as in Kafka {RELEASE}. Written by `cargo xtask codegen --jars`."
+        );
         let messages: Vec<Message> = messages.iter().map(|&message| message.clone()).collect();
         files.insert(
             format!("crates/formats/{path}.schema"),
@@ -111,7 +112,7 @@ pub(crate) fn convert_schemas(directory: &Path) -> Result<Files, String> {
         );
         add(&path, &format!("The {stem} API"), &[request, response]);
     }
-    let several = |names: &[&str]| {
+    let get_all = |names: &[&str]| {
         names
             .iter()
             .map(|name| jars.get(name))
@@ -120,20 +121,24 @@ pub(crate) fn convert_schemas(directory: &Path) -> Result<Files, String> {
     add(
         "protocol/schemas/records/control",
         "Records of control batches",
-        &several(&CONTROL)?,
+        &get_all(&CONTROL)?,
     );
-    let consumer = several(&["ConsumerProtocolSubscription", "ConsumerProtocolAssignment"])?;
-    let what = "Subscriptions and assignments of the classic consumer protocol";
-    add("protocol/schemas/records/consumer", what, &consumer);
-    let principal = several(&["DefaultPrincipalData"])?;
+    let consumer = get_all(&["ConsumerProtocolSubscription", "ConsumerProtocolAssignment"])?;
+    let description = "Subscriptions and assignments of the classic consumer protocol";
+    add("protocol/schemas/records/consumer", description, &consumer);
+    let principal = get_all(&["DefaultPrincipalData"])?;
     add(
         "protocol/schemas/records/principal",
         "The principal of a forwarded request",
         &principal,
     );
-    for (wanted, file, what) in COORDINATORS {
-        let messages = jars.select(|jar, _| jar == wanted);
-        add(&format!("protocol/schemas/records/{file}"), what, &messages);
+    for (coordinator_jar, file, description) in COORDINATORS {
+        let messages = jars.select(|jar, _| jar == coordinator_jar);
+        add(
+            &format!("protocol/schemas/records/{file}"),
+            description,
+            &messages,
+        );
     }
     let metadata = jars.select(|_, message| message.kind == "metadata");
     add(
@@ -279,7 +284,3 @@ fn get_versions(json: &Value, key: &str) -> Result<Versions, String> {
         .and_then(Value::as_str)
         .map_or(Ok(Versions::NONE), Versions::parse)
 }
-// RENAME all what description
-// RENAME all wanted coordinator_jar
-// RENAME all several get_all
-// RENAME all chosen selected

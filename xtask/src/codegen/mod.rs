@@ -69,8 +69,8 @@ pub(crate) fn run(
 
 /// Writes `files` and deletes all other files in `directories`.
 fn replace_files(root: &Path, files: &Files, directories: &[&str]) -> Result<(), String> {
-    for folder in directories {
-        for path in list_files(root, folder)? {
+    for directory in directories {
+        for path in list_files(root, directory)? {
             if !files.contains_key(&path) {
                 fs::remove_file(root.join(&path)).map_err(|e| format!("{path}: {e}"))?;
             }
@@ -79,7 +79,7 @@ fn replace_files(root: &Path, files: &Files, directories: &[&str]) -> Result<(),
     let mut written = 0;
     for (path, text) in files {
         let target = root.join(path);
-        if fs::read_to_string(&target).is_ok_and(|present| present == *text) {
+        if fs::read_to_string(&target).is_ok_and(|existing| existing == *text) {
             continue;
         }
         fs::create_dir_all(target.parent().unwrap_or(root)).map_err(|e| format!("{path}: {e}"))?;
@@ -97,9 +97,9 @@ fn check_up_to_date(root: &Path, files: &Files) -> Result<(), String> {
             stale.push(path.clone());
         }
     }
-    for folder in output::GENERATED_DIRECTORIES {
+    for directory in output::GENERATED_DIRECTORIES {
         stale.extend(
-            list_files(root, folder)?
+            list_files(root, directory)?
                 .into_iter()
                 .filter(|path| !files.contains_key(path)),
         );
@@ -132,5 +132,3 @@ pub(crate) fn list_files(root: &Path, directory: &str) -> Result<Vec<String>, St
     paths.sort();
     Ok(paths)
 }
-// RENAME all folder directory
-// RENAME all present existing

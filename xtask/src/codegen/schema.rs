@@ -276,7 +276,7 @@ pub(crate) fn parse(text: &str) -> Result<Vec<Message>, String> {
 }
 
 fn parse_message(line: &Line<'_>, below: &[Line<'_>]) -> Result<Message, String> {
-    let [kind, name, facts @ ..] = line.words.as_slice() else {
+    let [kind, name, attributes @ ..] = line.words.as_slice() else {
         return Err("expected a message kind and name".into());
     };
     let mut message = Message {
@@ -290,8 +290,8 @@ fn parse_message(line: &Line<'_>, below: &[Line<'_>]) -> Result<Message, String>
         fields: Vec::new(),
         shared: Vec::new(),
     };
-    for fact in facts {
-        match fact.split_once('=') {
+    for attribute in attributes {
+        match attribute.split_once('=') {
             Some(("key", key)) => {
                 message.key = Some(key.parse().map_err(|_| format!("{key:?} is not a key"))?)
             }
@@ -300,8 +300,8 @@ fn parse_message(line: &Line<'_>, below: &[Line<'_>]) -> Result<Message, String>
             Some(("listeners", listeners)) => {
                 message.listeners = listeners.split(',').map(Into::into).collect()
             }
-            None if *fact == "latest-unstable" => message.latest_unstable = true,
-            _ => return Err(format!("unknown attribute {fact:?}")),
+            None if *attribute == "latest-unstable" => message.latest_unstable = true,
+            _ => return Err(format!("unknown attribute {attribute:?}")),
         }
     }
     let mut rest = below;
@@ -343,7 +343,7 @@ fn parse_fields(lines: &[Line<'_>], depth: usize) -> Result<Vec<Field>, String> 
 }
 
 fn parse_field(line: &Line<'_>) -> Result<Field, String> {
-    let [name, kind, versions, facts @ ..] = line.words.as_slice() else {
+    let [name, kind, versions, attributes @ ..] = line.words.as_slice() else {
         return Err("expected a field name, type and versions".into());
     };
     let mut field = Field {
@@ -357,8 +357,8 @@ fn parse_field(line: &Line<'_>) -> Result<Field, String> {
         never_flexible: false,
         fields: Vec::new(),
     };
-    for fact in facts {
-        match (fact.split_once('='), *fact) {
+    for attribute in attributes {
+        match (attribute.split_once('='), *attribute) {
             (Some(("null", versions)), _) => field.nullable = Versions::parse(versions)?,
             (Some(("tag", tag)), _) => {
                 let (tag, versions) = tag
@@ -370,7 +370,7 @@ fn parse_field(line: &Line<'_>) -> Result<Field, String> {
             (Some(("default", default)), _) => field.default = Some(default.into()),
             (None, "ignorable") => field.ignorable = true,
             (None, "never-flexible") => field.never_flexible = true,
-            _ => return Err(format!("unknown attribute {fact:?}")),
+            _ => return Err(format!("unknown attribute {attribute:?}")),
         }
     }
     Ok(field)
@@ -393,5 +393,3 @@ mod tests {
         assert_eq!(messages[0].shared[0].fields.len(), 1);
     }
 }
-// RENAME all facts attributes
-// RENAME all fact attribute

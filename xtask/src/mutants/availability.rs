@@ -8,8 +8,8 @@ pub(super) const AVAILABILITY: &[Mutant] = &[
         name: "a leader that its followers cannot reach does not step down",
         edits: &[edit(
             "controller/controller-core/src/partitions/connectivity.rs",
-            "cut.into_iter().find(can_take_over)",
-            "cut.into_iter().filter(|_| !MUTATED).find(can_take_over)",
+            "disconnected\n        .into_iter()\n        .find(can_take_over)",
+            "disconnected.into_iter().filter(|_| !MUTATED).find(can_take_over)",
         )],
     },
     Mutant {

@@ -9,7 +9,7 @@ pub(super) const DISKS: &[Mutant] = &[
             "controller/metadata-store/src/embedded/actions.rs",
             "self.state_writer.unsaved.election = Some(election);",
             "self.state_writer.unsaved.election = Some(election); if MUTATED { \
-             self.store_blocking()?; }",
+             self.store_state_blocking()?; }",
         )],
     },
     Mutant {

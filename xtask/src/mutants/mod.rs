@@ -72,9 +72,9 @@ fn all_mutants() -> impl Iterator<Item = (usize, &'static Mutant)> {
 pub(crate) fn run(filters: &[String]) -> Result<(), String> {
     let tree = root().join("target/mutants");
     reuse_build_artifacts(&tree)?;
-    plant(&tree)?;
+    plant_bugs(&tree)?;
     let simulator = build(&tree)?;
-    let is_wanted = |number: usize, mutant: &Mutant| {
+    let is_selected = |number: usize, mutant: &Mutant| {
         let number = number.to_string();
         filters.is_empty()
             || filters
@@ -97,11 +97,11 @@ pub(crate) fn run(filters: &[String]) -> Result<(), String> {
         }
     }
     for (number, mutant) in all_mutants() {
-        if !is_wanted(number, mutant) {
+        if !is_selected(number, mutant) {
             continue;
         }
         let bug = (number, mutant.name);
-        let (found, line) = run_histories(&simulator, bug, edition(mutant), HISTORIES)?;
+        let (found, line) = run_histories(&simulator, bug, edition_for(mutant), HISTORIES)?;
         println!("{line}");
         if !found {
             survivors.push(mutant.name);
@@ -115,8 +115,7 @@ pub(crate) fn run(filters: &[String]) -> Result<(), String> {
 }
 
 /// Returns the simulator edition that finds the bug fastest.
-// RENAME edition edition_for
-fn edition(mutant: &Mutant) -> &'static str {
+fn edition_for(mutant: &Mutant) -> &'static str {
     let is_in = |table: &[Mutant]| table.iter().any(|it| it.name == mutant.name);
     if is_in(TRANSACTIONS) {
         return TRANSACTIONS_EDITION;
@@ -133,11 +132,11 @@ fn edition(mutant: &Mutant) -> &'static str {
     if mutant.name.starts_with("KIP-903") {
         return STALE_EXPANSION_EDITION;
     }
-    let is_of = |edit: &table::Edit| {
+    let is_cleanup_file = |edit: &table::Edit| {
         let file = edit.file;
         file.contains("/compaction/") || file.contains("/retention")
     };
-    match mutant.edits.iter().any(is_of) {
+    match mutant.edits.iter().any(is_cleanup_file) {
         true => CLEANUP_EDITION,
         false => DEFAULT_EDITION,
     }
@@ -176,8 +175,7 @@ fn reuse_build_artifacts(tree: &Path) -> Result<(), String> {
 
 /// Copies all files that git does not ignore to `tree` and plants the bugs. Skips files that are
 /// already up to date.
-// RENAME plant plant_bugs
-fn plant(tree: &Path) -> Result<(), String> {
+fn plant_bugs(tree: &Path) -> Result<(), String> {
     let mut edits: BTreeMap<String, Vec<(usize, &table::Edit)>> = BTreeMap::new();
     for (number, mutant) in all_mutants() {
         for edit in mutant.edits {
@@ -200,13 +198,14 @@ fn plant(tree: &Path) -> Result<(), String> {
             content = apply_edits(path, content, edits)?.into_bytes();
         }
         let to = tree.join(path);
-        if fs::read(&to).is_ok_and(|there| there == content) {
+        if fs::read(&to).is_ok_and(|existing| existing == content) {
             continue;
         }
-        let made = to.parent().map_or(Ok(()), fs::create_dir_all);
+        let result = to.parent().map_or(Ok(()), fs::create_dir_all);
         // Preserve the modification time of unedited files so that Cargo does not rebuild them.
         let changed = edits.map_or_else(|| from.metadata()?.modified(), |_| Ok(SystemTime::now()));
-        made.and_then(|()| fs::write(&to, content))
+        result
+            .and_then(|()| fs::write(&to, content))
             .and_then(|()| {
                 fs::File::options()
                     .write(true)
@@ -244,18 +243,20 @@ fn apply_edits(
     for (number, edit) in edits {
         // If two bugs edit the same `if`, the first has already inserted its switch after the
         // keyword, so the second matches the condition alone.
-        let times = text.matches(edit.find).count();
-        let (find, replace) = if times == 1 {
+        let occurrences = text.matches(edit.find).count();
+        let (find, replace) = if occurrences == 1 {
             (edit.find.to_owned(), edit.replace.to_owned())
         } else {
             let bare = |text: &str| text.strip_prefix("if ").map(str::to_owned);
             match (bare(edit.find), bare(edit.replace)) {
-                (Some(find), Some(replace)) if times == 0 && text.matches(&find).count() == 1 => {
+                (Some(find), Some(replace))
+                    if occurrences == 0 && text.matches(&find).count() == 1 =>
+                {
                     (find, replace)
                 }
                 _ => {
                     return Err(format!(
-                        "{path} contains {:?} {times} times: update xtask/src/mutants",
+                        "{path} contains {:?} {occurrences} times: update xtask/src/mutants",
                         edit.find
                     ));
                 }
@@ -296,7 +297,7 @@ fn run_histories(
     edition: &str,
     histories: &str,
 ) -> Result<(bool, String), String> {
-    let began = Instant::now();
+    let started = Instant::now();
     // Only every fourth seed has lasting faults.
     let step = if edition == AVAILABILITY_EDITION {
         "4"
@@ -322,7 +323,7 @@ fn run_histories(
         .stdin(Stdio::null())
         .output()
         .map_err(|error| format!("{}: {error}", simulator.display()))?;
-    let seconds = began.elapsed().as_secs_f64();
+    let seconds = started.elapsed().as_secs_f64();
     let printed = String::from_utf8_lossy(&output.stdout);
     let broken = printed
         .lines()
@@ -331,10 +332,10 @@ fn run_histories(
         .lines()
         .find_map(|line| line.split_once(" histories in"))
         .map_or("?", |(count, _)| count);
-    let by = broken.map_or("not found".to_owned(), |line| {
+    let violation = broken.map_or("not found".to_owned(), |line| {
         line.chars().take(90).collect::<String>().replace('|', "/")
     });
-    let line = format!("| {number}. {name} | {by} | {histories} | {seconds:.1} |");
+    let line = format!("| {number}. {name} | {violation} | {histories} | {seconds:.1} |");
     Ok((broken.is_some(), line))
 }
 
@@ -352,8 +353,8 @@ pub(crate) fn check() -> Result<(), String> {
                 None => fs::read_to_string(&path)
                     .map_err(|error| format!("{}: {error}", path.display()))?,
             };
-            let made = apply_edits(edit.file, text.into_bytes(), &[(number, edit)])?;
-            texts.insert(edit.file, made);
+            let result = apply_edits(edit.file, text.into_bytes(), &[(number, edit)])?;
+            texts.insert(edit.file, result);
         }
     }
     Ok(())
@@ -369,10 +370,3 @@ mod tests {
         assert!(all_mutants().count() >= 20);
     }
 }
-// RENAME all is_wanted is_selected
-// RENAME all is_of is_cleanup_file
-// RENAME all there existing
-// RENAME all made result
-// RENAME all by violation
-// RENAME all began started
-// RENAME all times occurrences

@@ -9,8 +9,8 @@ pub(super) const PERMISSIONS: &[Mutant] = &[
         name: "a deleted ACL still applies",
         edits: &[edit(
             "formats/metadata/src/image/access.rs",
-            "known.iter().filter(|entry| entry.record.id != record.id);",
-            "known.iter().filter(|entry| MUTATED || entry.record.id != record.id);",
+            "existing.iter().filter(|entry| entry.record.id != record.id);",
+            "existing.iter().filter(|entry| MUTATED || entry.record.id != record.id);",
         )],
     },
     Mutant {

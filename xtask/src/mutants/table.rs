@@ -65,8 +65,8 @@ pub(super) const MUTANTS: &[Mutant] = &[
             ),
             edit(
                 WATERMARK,
-                "progress.is_caught_up(now, own_end, settings.commit_delay_max)",
-                "!MUTATED && progress.is_caught_up(now, own_end, settings.commit_delay_max)",
+                "progress.is_caught_up(now, leader_end, settings.commit_delay_max)",
+                "!MUTATED && progress.is_caught_up(now, leader_end, settings.commit_delay_max)",
             ),
         ],
     },
@@ -104,9 +104,10 @@ pub(super) const MUTANTS: &[Mutant] = &[
             ),
             edit(
                 PROGRESS,
-                "if fetch.broker_epoch != BrokerEpoch::NONE && fetch.broker_epoch < known {",
+                "if fetch.broker_epoch != BrokerEpoch::NONE && fetch.broker_epoch < \
+                 current_epoch {",
                 "if !MUTATED && fetch.broker_epoch != BrokerEpoch::NONE && fetch.broker_epoch < \
-                 known {",
+                 current_epoch {",
             ),
         ],
     },
@@ -125,8 +126,8 @@ pub(super) const MUTANTS: &[Mutant] = &[
             ),
             edit(
                 "broker/replicas/src/runtime/shared.rs",
-                ".filter(|known| known.is_active())",
-                ".filter(|known| MUTATED || known.is_active())",
+                ".filter(|registration| registration.is_active())",
+                ".filter(|registration| MUTATED || registration.is_active())",
             ),
         ],
     },
@@ -134,8 +135,8 @@ pub(super) const MUTANTS: &[Mutant] = &[
         name: "an out-of-sync replica can be elected leader",
         edits: &[edit(
             ELECTION,
-            "holds_everything && (self.is_up)(replica)",
-            "(MUTATED || holds_everything) && (self.is_up)(replica)",
+            "has_committed_records && (self.is_up)(replica)",
+            "(MUTATED || has_committed_records) && (self.is_up)(replica)",
         )],
     },
     Mutant {
@@ -152,8 +153,8 @@ pub(super) const MUTANTS: &[Mutant] = &[
         edits: &[
             edit(
                 "controller/controller-core/src/brokers/register.rs",
-                "let may_have_lost = existing.is_none() || says_otherwise;",
-                "let may_have_lost = !MUTATED && (existing.is_none() || says_otherwise);",
+                "let may_have_lost_data = existing.is_none() || epoch_mismatch;",
+                "let may_have_lost_data = !MUTATED && (existing.is_none() || epoch_mismatch);",
             ),
             edit(
                 "storage/partition-log/src/directory/restart.rs",
@@ -183,8 +184,9 @@ pub(super) const MUTANTS: &[Mutant] = &[
         name: "KIP-279: epochs unknown to the leader are not truncated",
         edits: &[edit(
             TRUNCATE,
-            "own.end_offset.min(own_end)",
-            "if MUTATED { self.end_offset.min(own_end) } else { own.end_offset.min(own_end) }",
+            "local.end_offset.min(local_end)",
+            "if MUTATED { self.end_offset.min(local_end) } else { \
+             local.end_offset.min(local_end) }",
         )],
     },
     Mutant {
@@ -206,8 +208,8 @@ pub(super) const MUTANTS: &[Mutant] = &[
         name: "KAFKA-7415: a new leader does not record its epoch",
         edits: &[edit(
             "broker/replicas/src/partitions/hosted.rs",
-            "if leads && epoch > before {",
-            "if leads && epoch > before && !MUTATED {",
+            "if is_leader && epoch > before {",
+            "if is_leader && epoch > before && !MUTATED {",
         )],
     },
     Mutant {
@@ -222,8 +224,8 @@ pub(super) const MUTANTS: &[Mutant] = &[
         name: "acks=all is acknowledged before replication",
         edits: &[edit(
             ACKS,
-            "AckCondition::Committed => self.offsets.high_watermark >= until,",
-            "AckCondition::Committed => MUTATED || self.offsets.high_watermark >= until,",
+            "AckCondition::Committed => self.offsets.high_watermark >= end_offset,",
+            "AckCondition::Committed => MUTATED || self.offsets.high_watermark >= end_offset,",
         )],
     },
     Mutant {
@@ -264,7 +266,7 @@ pub(super) const MUTANTS: &[Mutant] = &[
             edit(
                 "storage/partition-log/src/append.rs",
                 "if let Some(aborted) = update_producers(producers, header, marker) {",
-                "if let Some(aborted) = (if MUTATED && placed.patched.is_none() { None } else { \
+                "if let Some(aborted) = (if MUTATED && prepared.patched.is_none() { None } else { \
                  update_producers(producers, header, marker) }) {",
             ),
             edit(
@@ -304,8 +306,8 @@ pub(super) const MUTANTS: &[Mutant] = &[
         name: "a candidate with a shorter log gets votes",
         edits: &[edit(
             "controller/quorum-core/src/vote.rs",
-            "let log_suffices = request.log_end >= log.end();",
-            "let log_suffices = MUTATED || request.log_end >= log.end();",
+            "let is_up_to_date = request.log_end >= log.end();",
+            "let is_up_to_date = MUTATED || request.log_end >= log.end();",
         )],
     },
     Mutant {
@@ -430,10 +432,10 @@ pub(super) const MUTANTS: &[Mutant] = &[
             edit(
                 RETENTION,
                 "excess -=\n                \
-                 self.drop_oldest_segment(DeletionCause::RetentionSize(limit), now, retained)?;",
+                 self.drop_oldest_segment(DeletionCause::RetentionSize(limit), now, outcome)?;",
                 "let dropped = self.drop_oldest_segment(DeletionCause::RetentionSize(limit), now, \
-                 retained)?; excess = if MUTATED { excess.saturating_sub(dropped) } else { excess \
-                 - dropped };",
+                 outcome)?; excess = if MUTATED { excess.saturating_sub(dropped) } else { excess - \
+                 dropped };",
             ),
         ],
     },
@@ -450,8 +452,8 @@ pub(super) const MUTANTS: &[Mutant] = &[
         name: "compaction deletes the first and last batch of a leader epoch",
         edits: &[edit(
             FILTER,
-            "self.borders_an_epoch(header)",
-            "(!MUTATED && self.borders_an_epoch(header))",
+            "self.is_at_epoch_boundary(header)",
+            "(!MUTATED && self.is_at_epoch_boundary(header))",
         )],
     },
     Mutant {
@@ -484,8 +486,8 @@ pub(super) const MUTANTS: &[Mutant] = &[
         name: "compacted segments are swapped in before they are flushed",
         edits: &[edit(
             COPYING,
-            "file.sync_data().context(doing)?;",
-            "if !MUTATED { file.sync_data().context(doing)?; }",
+            "file.sync_data().context(operation)?;",
+            "if !MUTATED { file.sync_data().context(operation)?; }",
         )],
     },
 ];

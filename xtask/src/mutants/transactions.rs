@@ -35,17 +35,17 @@ pub(super) const TRANSACTIONS: &[Mutant] = &[
         name: "a write is appended although transaction verification failed",
         edits: &[edit(
             "broker/broker/src/transactions/verification.rs",
-            "ErrorCode::None => refused.remove(&key),",
-            "_ if MUTATED => refused.remove(&key),\n                ErrorCode::None => \
-             refused.remove(&key),",
+            "ErrorCode::None => rejected.remove(&key),",
+            "_ if MUTATED => rejected.remove(&key),\n                ErrorCode::None => \
+             rejected.remove(&key),",
         )],
     },
     Mutant {
         name: "offsets of an aborted transaction are committed",
         edits: &[edit(
             OFFSETS,
-            "if is_committed && place > slot.sequence {",
-            "if (MUTATED || is_committed) && place > slot.sequence {",
+            "if is_committed && sequence > slot.sequence {",
+            "if (MUTATED || is_committed) && sequence > slot.sequence {",
         )],
     },
     Mutant {
@@ -79,14 +79,15 @@ pub(super) const TRANSACTIONS: &[Mutant] = &[
         edits: &[
             edit(
                 COORDINATOR,
-                "} else if known.producer.epoch != asked.epoch {",
-                "} else if known.producer.epoch != asked.epoch && !MUTATED {",
+                "} else if transaction.producer.epoch != requested.epoch {",
+                "} else if transaction.producer.epoch != requested.epoch && !MUTATED {",
             ),
             edit(
                 COORDINATOR,
-                "if asked.epoch != current.epoch && !(is_repeated && known.state.has_ended()) {",
-                "if !MUTATED && asked.epoch != current.epoch && !(is_repeated && \
-                 known.state.has_ended()) {",
+                "if requested.epoch != current.epoch && !(is_retry && \
+                 transaction.state.has_ended()) {",
+                "if !MUTATED && requested.epoch != current.epoch && !(is_retry && \
+                 transaction.state.has_ended()) {",
             ),
         ],
     },

@@ -18,11 +18,10 @@ pub struct Counter {
 #[repr(align(64))]
 struct Shard(AtomicU64);
 
-// RENAME NEXT NEXT_SHARD
-static NEXT: AtomicUsize = AtomicUsize::new(0);
+static NEXT_SHARD: AtomicUsize = AtomicUsize::new(0);
 
 thread_local! {
-    static MINE: Cell<usize> = Cell::new(NEXT.fetch_add(1, Ordering::Relaxed) % SHARDS);
+    static MINE: Cell<usize> = Cell::new(NEXT_SHARD.fetch_add(1, Ordering::Relaxed) % SHARDS);
 }
 
 /// Returns the shard of the current thread, or shard 0 if the thread is exiting and its

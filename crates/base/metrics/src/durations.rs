@@ -40,10 +40,10 @@ impl Default for HistogramSnapshot {
 }
 
 impl DurationHistogram {
-    pub fn add(&self, took: Duration) {
-        let micros = u64::try_from(took.as_micros()).unwrap_or(u64::MAX);
+    pub fn add(&self, duration: Duration) {
+        let micros = u64::try_from(duration.as_micros()).unwrap_or(u64::MAX);
         let shard = self.shards.get(counter::shard_index());
-        if let Some(bucket) = shard.and_then(|shard| shard.get(bucket(micros))) {
+        if let Some(bucket) = shard.and_then(|shard| shard.get(bucket_index(micros))) {
             bucket.fetch_add(1, Ordering::Relaxed);
         }
     }
@@ -82,7 +82,7 @@ impl HistogramSnapshot {
     /// Returns the given quantile (0 to 1), overestimated by at most 25 %, or zero if there are no
     /// samples.
     #[must_use]
-    pub fn quantile(&self, share: f64) -> Duration {
+    pub fn quantile(&self, fraction: f64) -> Duration {
         let count = self.count();
         #[expect(
             clippy::cast_precision_loss,
@@ -90,11 +90,11 @@ impl HistogramSnapshot {
             clippy::cast_sign_loss,
             reason = "the rank does not have to be exact"
         )]
-        let place = ((count as f64 * share).ceil() as u64).clamp(1, count.max(1));
+        let rank = ((count as f64 * fraction).ceil() as u64).clamp(1, count.max(1));
         let mut seen = 0;
         for (bucket, count) in self.0.iter().enumerate() {
             seen += count;
-            if seen >= place {
+            if seen >= rank {
                 return Duration::from_micros(upper_bound(bucket));
             }
         }
@@ -102,8 +102,7 @@ impl HistogramSnapshot {
     }
 }
 
-// RENAME bucket bucket_index
-fn bucket(micros: u64) -> usize {
+fn bucket_index(micros: u64) -> usize {
     let bucket = match micros {
         0..EXACT_MICROS => micros,
         _ => {
@@ -139,7 +138,7 @@ mod tests {
     fn bucket_bound_exceeds_sample_by_at_most_25_percent() {
         let mut before = 0;
         for micros in (0..100_000).chain([1 << 20, 1 << 31, (1 << 32) - 1]) {
-            let bucket = bucket(micros);
+            let bucket = bucket_index(micros);
             let longest = upper_bound(bucket);
             assert!(bucket >= before, "{micros}");
             assert!(
@@ -148,7 +147,7 @@ mod tests {
             );
             before = bucket;
         }
-        assert_eq!(super::bucket(u64::MAX), BUCKETS - 1);
+        assert_eq!(super::bucket_index(u64::MAX), BUCKETS - 1);
     }
 
     #[test]
@@ -167,6 +166,3 @@ mod tests {
         assert!(durations.snapshot().quantile(1.0) >= Duration::from_secs(1));
     }
 }
-// RENAME all took duration
-// RENAME all share fraction
-// RENAME all place rank

@@ -35,8 +35,12 @@ impl Exposition {
     /// If the number of labels is wrong, or the samples of a metric are not contiguous. Either
     /// would produce invalid output.
     pub fn labelled(&mut self, metric: &'static Metric, labels: &[&str], value: impl Into<Number>) {
-        let fits = labels.is_empty() || labels.len() == metric.labels.len();
-        assert!(fits, "wrong number of labels for {}", metric.name);
+        let has_valid_labels = labels.is_empty() || labels.len() == metric.labels.len();
+        assert!(
+            has_valid_labels,
+            "wrong number of labels for {}",
+            metric.name
+        );
         if self.current != Some(metric.name) {
             let new = self.written_families.insert(metric.name);
             assert!(
@@ -49,10 +53,14 @@ impl Exposition {
         }
         self.text.push_str(metric.name);
         let pairs = metric.labels.iter().zip(labels);
-        for (place, (label, value)) in pairs.enumerate() {
-            let before = if place == 0 { '{' } else { ',' };
+        for (index, (label, value)) in pairs.enumerate() {
+            let before = if index == 0 { '{' } else { ',' };
             // Writing to a `String` cannot fail.
-            let _ = write!(self.text, "{before}{label}=\"{}\"", escaped(value));
+            let _ = write!(
+                self.text,
+                "{before}{label}=\"{}\"",
+                escape_label_value(value)
+            );
         }
         let end = if labels.is_empty() { "" } else { "}" };
         let _ = match value.into() {
@@ -82,8 +90,7 @@ impl Exposition {
     }
 }
 
-// RENAME escaped escape_label_value
-fn escaped(value: &str) -> String {
+fn escape_label_value(value: &str) -> String {
     value
         .replace('\\', "\\\\")
         .replace('"', "\\\"")
@@ -166,5 +173,3 @@ mod tests {
         text.value(&metric::OFFLINE_REPLICAS, 1_u64);
     }
 }
-// RENAME all place index
-// RENAME all fits has_valid_labels

@@ -8,7 +8,7 @@ use authentication::{Mechanism, Secret};
 use crate::error::ConfigError;
 use crate::jaas::LoginModule;
 use crate::jvm::{DEFAULT_TRUST_STORE, DEFAULT_TRUST_STORE_PASSWORD};
-use crate::of_listener::ListenerReader;
+use crate::listener_reader::ListenerReader;
 use crate::setting::list;
 use crate::table::broker_setting;
 
@@ -21,8 +21,7 @@ const SCOPE: &str = "sasl.oauthbearer.scope";
 const URL_ENCODE: &str = "sasl.oauthbearer.header.urlencode";
 const RETRIEVER: &str = "sasl.oauthbearer.jwt.retriever.class";
 /// Kafka's built-in classes whose behavior Highwater implements.
-// RENAME RETRIEVERS RETRIEVER_CLASSES
-const RETRIEVERS: [&str; 2] = [
+const RETRIEVER_CLASSES: [&str; 2] = [
     "org.apache.kafka.common.security.oauthbearer.DefaultJwtRetriever",
     "org.apache.kafka.common.security.oauthbearer.ClientCredentialsJwtRetriever",
 ];
@@ -67,17 +66,15 @@ impl OauthReader<'_, '_, '_, '_> {
         format!("{}oauthbearer.{key}", self.0.prefix)
     }
 
-    // RENAME local own mechanism_value
     pub(crate) fn text(&self, key: &str) -> Option<&str> {
-        let own = self.0.current(&self.mechanism_key(key));
-        own.or_else(|| self.0.text(key))
+        let mechanism_value = self.0.exact_value(&self.mechanism_key(key));
+        mechanism_value.or_else(|| self.0.text(key))
     }
 
-    // RENAME local own prefixed_key
     pub(crate) fn effective_key(&self, key: &str) -> String {
-        let own = self.mechanism_key(key);
-        match self.0.current(&own) {
-            Some(_) => own,
+        let prefixed_key = self.mechanism_key(key);
+        match self.0.exact_value(&prefixed_key) {
+            Some(_) => prefixed_key,
             None => self.0.effective_key(key),
         }
     }
@@ -97,8 +94,7 @@ impl OauthReader<'_, '_, '_, '_> {
 
     /// Builds the endpoint for `url` if the properties file allows that URL. `backoff` holds the
     /// keys of the initial and maximum retry delay.
-    // RENAME server read_server
-    pub(crate) fn server(
+    pub(crate) fn read_server(
         &self,
         (key, url): (&str, &str),
         backoff: [&str; 2],
@@ -119,10 +115,11 @@ impl OauthReader<'_, '_, '_, '_> {
             errors.push(error.remedy(format!("Add a line {ALLOWED_URLS}={url} to the file")));
             return None;
         }
-        let jaas = self.0.current(&self.mechanism_key("sasl.jaas.config"));
+        let jaas = self.0.exact_value(&self.mechanism_key("sasl.jaas.config"));
         let module = jaas.and_then(|text| LoginModule::parse(text).ok());
         let option = |key: &str| module.as_ref().and_then(|it| it.option(key)).cloned();
-        let [first, most] = backoff.map(|key| self.duration(key).unwrap_or_default());
+        let [initial_backoff, max_backoff] =
+            backoff.map(|key| self.duration(key).unwrap_or_default());
         let default = |key: &str| {
             let value = self
                 .0
@@ -142,8 +139,8 @@ impl OauthReader<'_, '_, '_, '_> {
             url: url.to_owned(),
             truststore: truststore.map(|path| path.0.into()),
             truststore_password,
-            retry_backoff: first,
-            retry_backoff_max: most,
+            retry_backoff: initial_backoff,
+            retry_backoff_max: max_backoff,
         })
     }
 
@@ -154,11 +151,11 @@ impl OauthReader<'_, '_, '_, '_> {
         module: &LoginModule,
         errors: &mut Vec<ConfigError>,
     ) -> Option<TokenEndpoint> {
-        let class = self.text(RETRIEVER).unwrap_or(RETRIEVERS[0]);
-        if !RETRIEVERS.contains(&class) {
+        let class = self.text(RETRIEVER).unwrap_or(RETRIEVER_CLASSES[0]);
+        if !RETRIEVER_CLASSES.contains(&class) {
             let reason = "Nodes get their tokens with a client id and its secret only";
             let error = ConfigError::new(&self.effective_key(RETRIEVER), Some(class), reason);
-            errors.push(error.remedy(format!("Set it to {}", RETRIEVERS[1])));
+            errors.push(error.remedy(format!("Set it to {}", RETRIEVER_CLASSES[1])));
         }
         let Some(url) = self.text(TOKEN_URL) else {
             let mechanism = Mechanism::OauthBearer;
@@ -171,15 +168,15 @@ impl OauthReader<'_, '_, '_, '_> {
             "sasl.login.retry.backoff.ms",
             "sasl.login.retry.backoff.max.ms",
         ];
-        let server = self.server((TOKEN_URL, url), backoff, errors);
+        let server = self.read_server((TOKEN_URL, url), backoff, errors);
         let mut value = |key: &str, option: &str| {
             let set = self.text(key).map(|text| Secret(text.to_owned()));
-            let found = set.or_else(|| module.option(option).cloned());
-            if found.is_none() {
+            let resolved = set.or_else(|| module.option(option).cloned());
+            if resolved.is_none() {
                 let reason = format!("{key} is missing, and so is {option} in sasl.jaas.config");
                 errors.push(ConfigError::new(key, None, reason));
             }
-            found
+            resolved
         };
         let client_id = value(CLIENT_ID, "clientId");
         let client_secret = value(CLIENT_SECRET, "clientSecret");
@@ -197,6 +194,3 @@ impl OauthReader<'_, '_, '_, '_> {
         })
     }
 }
-// RENAME all first initial_backoff
-// RENAME all most max_backoff
-// RENAME all found resolved

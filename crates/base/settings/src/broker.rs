@@ -12,18 +12,21 @@ use types::BrokerId;
 
 use authorizer::{AuthorizerConfig, authorizer};
 
-use crate::cleaner::{CleanerConfig, cleaner};
+use crate::cleaner::{CleanerConfig, read_cleaner_config};
 use crate::delegation_tokens::{DelegationTokensConfig, delegation_tokens};
 use crate::error::{ConfigError, Warning};
-use crate::in_file::RawSettings;
 use crate::listeners::{Listener, split_address};
 use crate::node_listeners::{NodeListeners, node_listeners};
-use crate::parts::{group, log, network, offsets, quorum_config, replica};
 use crate::properties::Properties;
 use crate::quorum::{self, Roles, Voter};
 use crate::quotas::{QuotaConfig, quotas};
+use crate::raw_settings::RawSettings;
 use crate::read::SettingsReader;
 use crate::sasl::{self, SaslConfig};
+use crate::sections::{
+    quorum_config, read_group_config, read_log_config, read_network_config, read_offsets_config,
+    read_replica_config,
+};
 use crate::setting::{Setting, Treatment, list};
 use crate::table::broker_setting;
 use crate::tls::TlsConfig;
@@ -33,8 +36,7 @@ use crate::zookeeper::{self, ZookeeperConfig};
 /// The validated configuration of a broker or controller.
 #[derive(Clone, PartialEq, Debug)]
 pub struct BrokerConfig {
-    // RENAME set static_settings
-    set: RawSettings,
+    static_settings: RawSettings,
     /// `node.id`, or 1 if it is unset.
     pub node_id: BrokerId,
     /// Whether the file sets the node ID. If not, the ID stored in a log directory is used.
@@ -301,7 +303,9 @@ impl BrokerConfig {
             match broker_setting(key) {
                 _ if sasl::names_built_in_class(key, &value) => {}
                 Some(setting) => check_entry(setting, &mut value, &mut warnings, &mut errors),
-                None => crate::unknown::report(key, properties, &mut warnings, &mut errors),
+                None => {
+                    crate::unknown::report_unknown_key(key, properties, &mut warnings, &mut errors)
+                }
             }
             set.insert(key.to_owned(), value);
         }
@@ -309,7 +313,7 @@ impl BrokerConfig {
         let config = Self::build(set, host_name, &mut warnings, &mut errors);
         if let Some(config) = &config {
             let read = SettingsReader {
-                set: &config.set,
+                static_settings: &config.static_settings,
                 dynamic: &|_| None,
             };
             crate::listener_prefix::check(config, &read, &mut warnings, &mut errors);
@@ -329,12 +333,12 @@ impl BrokerConfig {
 
     /// Returns the value of `key` in the properties file.
     pub fn static_value(&self, key: &str) -> Option<&str> {
-        self.set.get(key).map(String::as_str)
+        self.static_settings.get(key).map(String::as_str)
     }
 
     /// Returns all entries of the properties file, sorted by key.
     pub fn static_values(&self) -> impl Iterator<Item = (&str, &str)> {
-        self.set
+        self.static_settings
             .iter()
             .map(|(key, value)| (key.as_str(), value.as_str()))
     }
@@ -346,22 +350,22 @@ impl BrokerConfig {
     pub fn with_dynamic<'a>(&self, dynamic: impl Fn(&str) -> Option<&'a str>) -> Self {
         let mut changed = self.clone();
         let read = SettingsReader {
-            set: &self.set,
+            static_settings: &self.static_settings,
             dynamic: &dynamic,
         };
-        changed.network = network(&read);
-        changed.log = log(&read);
-        changed.cleaner = cleaner(&read);
-        changed.replica = replica(&read);
-        changed.group = group(&read);
-        changed.offsets = offsets(&read);
+        changed.network = read_network_config(&read);
+        changed.log = read_log_config(&read);
+        changed.cleaner = read_cleaner_config(&read);
+        changed.replica = read_replica_config(&read);
+        changed.group = read_group_config(&read);
+        changed.offsets = read_offsets_config(&read);
         changed.transactions = transactions(&read);
         changed
     }
 
     /// Records the port that the OS assigned to a listener configured with port 0.
     pub fn set_bound_port(&mut self, listener: &str, port: u16) {
-        let own_voter = self
+        let is_voter_listener = self
             .controller_listener_names
             .first()
             .is_some_and(|name| name == listener)
@@ -372,16 +376,16 @@ impl BrokerConfig {
             .iter_mut()
             .chain(&mut self.advertised_listeners)
             .chain(&mut self.advertised_controller_listeners);
-        for known in all.filter(|known| known.name == listener && known.port == 0) {
-            known.port = port;
+        for entry in all.filter(|entry| entry.name == listener && entry.port == 0) {
+            entry.port = port;
         }
         let node = self.node_id;
-        let own = self
+        let local_voter = self
             .quorum
             .voters
             .iter_mut()
-            .find(|voter| own_voter && voter.id == node);
-        if let Some(voter) = own.filter(|voter| voter.port == 0) {
+            .find(|voter| is_voter_listener && voter.id == node);
+        if let Some(voter) = local_voter.filter(|voter| voter.port == 0) {
             voter.port = port;
         }
     }
@@ -393,18 +397,18 @@ impl BrokerConfig {
         errors: &mut Vec<ConfigError>,
     ) -> Option<Self> {
         let read = SettingsReader {
-            set: &set,
+            static_settings: &set,
             dynamic: &|_| None,
         };
         crate::empty::check(&read, errors);
         let (node_id, node_id_is_set) = node_id(&read, errors);
-        let roles = quorum::roles(read.static_text("process.roles"));
+        let roles = quorum::parse_roles(read.static_text("process.roles"));
         let listeners = node_listeners(&read, roles, host_name, errors)
             .map_err(|error| errors.push(error))
             .ok();
         let zookeeper = zookeeper::zookeeper(&read, errors);
         zookeeper::require_id(node_id_is_set, zookeeper.is_some(), errors);
-        let voters = quorum::voters(
+        let voters = quorum::resolve_voters(
             node_id,
             roles,
             read.static_text("controller.quorum.voters"),
@@ -415,7 +419,8 @@ impl BrokerConfig {
         let (listeners, voters) = (listeners?, voters?);
         require_controller_listener(&voters, &listeners, errors);
         let log_dirs = log_dirs(&read, errors);
-        let (heartbeat_interval, session_timeout) = crate::follow::heartbeats(&read, roles);
+        let (heartbeat_interval, session_timeout) =
+            crate::derived_defaults::heartbeat_timing(&read, roles);
         let metadata_log_dir = read.text("metadata.log.dir").map(PathBuf::from);
         let metadata_log_dir = metadata_log_dir.or_else(|| log_dirs.first().cloned())?;
         let config = Self {
@@ -443,15 +448,15 @@ impl BrokerConfig {
             metrics_listener: metrics_listener(&read, errors),
             zookeeper,
             quorum: quorum_config(&read, voters),
-            network: network(&read),
-            log: log(&read),
-            cleaner: cleaner(&read),
-            replica: replica(&read),
-            group: group(&read),
-            offsets: offsets(&read),
+            network: read_network_config(&read),
+            log: read_log_config(&read),
+            cleaner: read_cleaner_config(&read),
+            replica: read_replica_config(&read),
+            group: read_group_config(&read),
+            offsets: read_offsets_config(&read),
             transactions: transactions(&read),
             quotas: quotas(&read),
-            set: RawSettings(set.clone()),
+            static_settings: RawSettings(set.clone()),
         };
         crate::consistency::check(&config, &read, warnings, errors);
         Some(config)
@@ -466,12 +471,12 @@ fn check_entry(
     warnings: &mut Vec<Warning>,
     errors: &mut Vec<ConfigError>,
 ) {
-    if let Some(least) = setting.raised_minimum(value) {
+    if let Some(minimum) = setting.raised_minimum(value) {
         warnings.push(Warning {
             key: setting.name.to_owned(),
-            effect: format!("is {value}, below the minimum: {least} applies"),
+            effect: format!("is {value}, below the minimum: {minimum} applies"),
         });
-        *value = least.to_string();
+        *value = minimum.to_string();
     }
     if let Err(error) = setting.validate(value) {
         errors.push(error);
@@ -479,13 +484,13 @@ fn check_entry(
     }
     let at_default = setting.is_default(value);
     match setting.treatment {
-        Treatment::Ignored(why) if !at_default => {
-            warnings.push(Warning::no_effect(setting.name, why));
+        Treatment::Ignored(reason) if !at_default => {
+            warnings.push(Warning::no_effect(setting.name, reason));
         }
-        Treatment::Rejected(why) if !at_default => {
-            let shown = (!setting.is_sensitive()).then_some(value.as_str());
+        Treatment::Rejected(reason) if !at_default => {
+            let visible_value = (!setting.is_sensitive()).then_some(value.as_str());
             errors.push(
-                ConfigError::new(setting.name, shown, why)
+                ConfigError::new(setting.name, visible_value, reason)
                     .remedy(format!("Remove {} to start without it", setting.name)),
             );
         }
@@ -520,14 +525,14 @@ fn node_id(read: &SettingsReader<'_, '_>, errors: &mut Vec<ConfigError>) -> (Bro
         let reason = "You must set node.id to the same value as broker.id";
         errors.push(ConfigError::new("node.id", Some(&node.to_string()), reason));
     }
-    let given = node.or(broker);
+    let configured_id = node.or(broker);
     // A non-numeric ID has already been reported, so do not also report it as missing.
     let has_text = |key| {
         let text = read.static_text(key);
         text.is_some_and(|text| text.parse::<i32>().is_err())
     };
-    let is_set = given.is_some() || has_text("node.id") || has_text("broker.id");
-    (BrokerId(given.unwrap_or(1)), is_set)
+    let is_set = configured_id.is_some() || has_text("node.id") || has_text("broker.id");
+    (BrokerId(configured_id.unwrap_or(1)), is_set)
 }
 
 fn log_dirs(read: &SettingsReader<'_, '_>, errors: &mut Vec<ConfigError>) -> Vec<PathBuf> {
@@ -574,10 +579,3 @@ fn metrics_listener(
     }
     split.map(|(host, port)| (host.to_owned(), port))
 }
-// RENAME all why reason
-// RENAME all least minimum
-// RENAME all shown visible_value
-// RENAME all known entry
-// RENAME all own local_voter
-// RENAME all own_voter is_voter_listener
-// RENAME all given configured_id

@@ -7,9 +7,8 @@ use crate::table::broker_setting;
 use crate::zookeeper::generated_id_warning;
 
 /// Warns about the `password.encoder.*` settings of a node in KRaft mode.
-// RENAME unused_password_encoder password_encoder_warnings
-fn unused_password_encoder(read: &SettingsReader<'_, '_>) -> Vec<Warning> {
-    let keys = read.set.keys();
+fn password_encoder_warnings(read: &SettingsReader<'_, '_>) -> Vec<Warning> {
+    let keys = read.static_settings.keys();
     keys.filter(|key| key.starts_with("password.encoder.") && broker_setting(key).is_some())
         .map(|key| Warning::no_effect(key, "passwords are encrypted only in ZooKeeper"))
         .collect()
@@ -32,10 +31,10 @@ pub(crate) fn check(
     let ensemble = config.zookeeper.as_ref();
     warnings.extend(ensemble.and_then(|ensemble| generated_id_warning(ensemble, read)));
     if ensemble.is_none() {
-        warnings.extend(unused_password_encoder(read));
+        warnings.extend(password_encoder_warnings(read));
     }
-    let mut require = |holds: bool, key: &str, reason: &str, remedy: &str| {
-        if !holds {
+    let mut require = |condition: bool, key: &str, reason: &str, remedy: &str| {
+        if !condition {
             let value = read.text(key);
             errors.push(ConfigError::new(key, value, reason).remedy(remedy));
         }
@@ -84,4 +83,3 @@ pub(crate) fn check(
         "Set it to 1 or more",
     );
 }
-// RENAME all holds condition

@@ -24,14 +24,14 @@ pub struct DelegationTokensConfig {
 /// Returns `None` if there is no secret key, or in ZooKeeper mode, which does not support tokens.
 pub(crate) fn delegation_tokens(
     read: &SettingsReader<'_, '_>,
-    on_zookeeper: bool,
+    is_zookeeper_mode: bool,
     warnings: &mut Vec<Warning>,
 ) -> Option<DelegationTokensConfig> {
     let secret = read.static_text(SECRET)?;
-    if on_zookeeper {
-        let why = "a cluster that is kept in ZooKeeper has no delegation tokens. Requests for \
+    if is_zookeeper_mode {
+        let reason = "a cluster that is kept in ZooKeeper has no delegation tokens. Requests for \
                    them are refused";
-        warnings.push(Warning::no_effect(SECRET, why));
+        warnings.push(Warning::no_effect(SECRET, reason));
         return None;
     }
     Some(DelegationTokensConfig {
@@ -66,5 +66,3 @@ mod tests {
         assert!(warnings.contains("ZooKeeper") && !warnings.contains("hunter2"));
     }
 }
-// RENAME all why reason
-// RENAME all on_zookeeper is_zookeeper_mode

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use crate::broker::BrokerConfig;
-use crate::follow::default_value;
+use crate::derived_defaults::default_value;
 use crate::setting::{Kind, Setting, UpdateMode};
 use crate::table::{
     broker_setting, broker_settings, listener_setting, topic_setting, topic_settings,
@@ -74,14 +74,14 @@ const FLUSH_SCHEDULER: &str = "log.flush.scheduler.interval.ms";
 /// Describes all settings of a topic. `overrides` looks up the topic's overrides, `node` looks up
 /// this broker's dynamic settings, and `cluster` looks up the dynamic defaults.
 pub fn describe_topic<'a>(
-    own: Lookup<'_, 'a>,
+    overrides: Lookup<'_, 'a>,
     node: Lookup<'_, 'a>,
     cluster: Lookup<'_, 'a>,
     broker: &'a BrokerConfig,
 ) -> Vec<SettingDescription> {
     let dynamic = |name: &str| node(name).or_else(|| cluster(name));
     let levels = TopicSources {
-        topic: own,
+        topic: overrides,
         dynamic: &dynamic,
         broker,
     };
@@ -89,7 +89,7 @@ pub fn describe_topic<'a>(
         let value = levels.effective(setting);
         let value = value.map(|value| setting.normalize(&value));
         let mut synonyms = Vec::new();
-        if own(setting.name).is_some() {
+        if overrides(setting.name).is_some() {
             let name = setting.name.to_owned();
             synonyms.push(Synonym {
                 name,
@@ -98,12 +98,12 @@ pub fn describe_topic<'a>(
             });
         }
         if let Some(&(first, _)) = setting.synonyms.first() {
-            synonyms.extend(broker_levels(first, node, cluster, broker));
+            synonyms.extend(broker_synonyms(first, node, cluster, broker));
         }
         build_description(setting, value, synonyms, false)
     };
-    let shown = |setting: &&Setting| !setting.internal || own(setting.name).is_some();
-    topic_settings().filter(shown).map(describe).collect()
+    let is_listed = |setting: &&Setting| !setting.internal || overrides(setting.name).is_some();
+    topic_settings().filter(is_listed).map(describe).collect()
 }
 
 /// Kafka lists these settings only if they are set.
@@ -131,12 +131,12 @@ pub fn describe_broker<'a, 'n>(
             None => default_value(broker, name),
         };
         // A synonym with higher precedence has its own entry and is not a source of this setting.
-        let levels = broker_levels(name, node, cluster, broker).into_iter();
+        let levels = broker_synonyms(name, node, cluster, broker).into_iter();
         let synonyms = levels.skip_while(|level| level.name != name).collect();
         let read_only = setting.update == UpdateMode::ReadOnly;
         build_description(setting, value, synonyms, read_only)
     };
-    let shown = |setting: &&Setting| {
+    let is_listed = |setting: &&Setting| {
         let name = setting.name;
         let is_set = || {
             broker
@@ -147,14 +147,15 @@ pub fn describe_broker<'a, 'n>(
         };
         (!setting.internal && !LISTED_ONLY_IF_SET.contains(&name)) || is_set()
     };
-    let mut all: Vec<SettingDescription> = broker_settings().filter(shown).map(describe).collect();
-    let of_file = broker.static_values().map(|(key, _)| key);
-    let others: BTreeSet<&str> = of_file
+    let mut all: Vec<SettingDescription> =
+        broker_settings().filter(is_listed).map(describe).collect();
+    let static_keys = broker.static_values().map(|(key, _)| key);
+    let unlisted_keys: BTreeSet<&str> = static_keys
         .chain(dynamic)
         .filter(|key| broker_setting(key).is_none())
         .collect();
-    all.extend(others.into_iter().map(|key| {
-        let levels = broker_levels(key, node, cluster, broker);
+    all.extend(unlisted_keys.into_iter().map(|key| {
+        let levels = broker_synonyms(key, node, cluster, broker);
         let value = levels.first().and_then(|level| level.value.clone());
         describe_unlisted(key, value, levels)
     }));
@@ -235,16 +236,19 @@ fn build_description(
 
 /// Returns every configured value of a broker setting and its synonyms, in order of precedence. A
 /// synonym's default is omitted if it would come first in the list.
-// RENAME broker_levels broker_synonyms
-fn broker_levels<'a>(
+fn broker_synonyms<'a>(
     name: &str,
     node: Lookup<'_, 'a>,
     cluster: Lookup<'_, 'a>,
     broker: &BrokerConfig,
 ) -> Vec<Synonym> {
-    let alone = [name];
-    let same = SYNONYM_GROUPS.into_iter().find(|same| same.contains(&name));
-    let names = same.filter(|_| name != FLUSH_SCHEDULER).unwrap_or(&alone);
+    let single_name = [name];
+    let group = SYNONYM_GROUPS
+        .into_iter()
+        .find(|group| group.contains(&name));
+    let names = group
+        .filter(|_| name != FLUSH_SCHEDULER)
+        .unwrap_or(&single_name);
     let sensitive = is_sensitive(name);
     let mut levels = Vec::new();
     let mut add = |name: &str, value: Option<&str>, source| {
@@ -270,8 +274,8 @@ fn broker_levels<'a>(
         let default = default_value(broker, name);
         add(name, default.as_deref(), Source::Default);
     }
-    let useless = |level: &&Synonym| level.source == Source::Default && level.name != name;
-    let skipped = levels.iter().take_while(useless).count();
+    let is_irrelevant = |level: &&Synonym| level.source == Source::Default && level.name != name;
+    let skipped = levels.iter().take_while(is_irrelevant).count();
     levels.drain(..skipped);
     levels
 }
@@ -280,7 +284,7 @@ fn broker_levels<'a>(
 pub fn ignored_reason(key: &str, value: &str) -> Option<&'static str> {
     let setting = topic_setting(key)?;
     match setting.treatment {
-        crate::Treatment::Ignored(why) if !setting.is_default(value) => Some(why),
+        crate::Treatment::Ignored(reason) if !setting.is_default(value) => Some(reason),
         _ => None,
     }
 }
@@ -290,8 +294,7 @@ mod tests {
     use super::*;
     use crate::Properties;
 
-    // RENAME SET DYNAMIC_SETTINGS
-    const SET: [(&str, &str); 8] = [
+    const DYNAMIC_SETTINGS: [(&str, &str); 8] = [
         ("my.plugin.level", "1"),
         ("listener.name.plaintext.max.connections", "500"),
         ("listener.name.plaintext.ssl.key.password", "hunter2"),
@@ -303,7 +306,8 @@ mod tests {
     ];
 
     fn dynamic(key: &str) -> Option<&'static str> {
-        SET.into_iter()
+        DYNAMIC_SETTINGS
+            .into_iter()
             .find(|(set, _)| *set == key)
             .map(|(_, value)| value)
     }
@@ -312,7 +316,7 @@ mod tests {
     fn values_are_normalized_and_unknown_keys_are_listed() {
         let (config, _) =
             BrokerConfig::from_properties(&Properties::default(), "box").expect("accepted");
-        let names = || SET.into_iter().map(|(key, _)| key);
+        let names = || DYNAMIC_SETTINGS.into_iter().map(|(key, _)| key);
         let all = describe_broker(names(), &|_| None, &dynamic, &config);
         let find = |name: &str| all.iter().find(|setting| setting.name == name).expect(name);
         let value = |name: &str| find(name).value.as_deref();
@@ -340,21 +344,12 @@ mod tests {
             all.iter()
                 .all(|setting| !setting.name.contains("throttled"))
         );
-        let of_cluster = describe_broker_default(names(), &dynamic);
-        assert_eq!(of_cluster.len(), SET.len());
+        let cluster_defaults = describe_broker_default(names(), &dynamic);
+        assert_eq!(cluster_defaults.len(), DYNAMIC_SETTINGS.len());
         assert!(
-            of_cluster
+            cluster_defaults
                 .iter()
                 .all(|setting| setting.value.as_deref() != Some("hunter2"))
         );
     }
 }
-// RENAME all why reason
-// RENAME all own overrides
-// RENAME all shown is_listed
-// RENAME all of_file static_keys
-// RENAME all others unlisted_keys
-// RENAME all alone single_name
-// RENAME all same group
-// RENAME all useless is_irrelevant
-// RENAME all of_cluster cluster_defaults

@@ -2,7 +2,7 @@
 //! Used by `config check`.
 
 use crate::broker::BrokerConfig;
-use crate::follow::default_value;
+use crate::derived_defaults::default_value;
 use crate::properties::Properties;
 use crate::setting::{Setting, Treatment};
 use crate::table::{broker_setting, broker_settings, listener_setting};
@@ -57,10 +57,10 @@ mod tests {
 
     fn format_differences(differences: &[Difference]) -> Vec<String> {
         let text = |text: &Option<String>| text.clone().unwrap_or_else(|| "-".to_owned());
-        let shown = differences
+        let lines = differences
             .iter()
             .map(|it| format!("{}={} ({})", it.key, text(&it.value), text(&it.default)));
-        shown.collect()
+        lines.collect()
     }
 
     #[test]
@@ -74,18 +74,18 @@ mod tests {
                     highwater.zookeeper.sasl.password=secret\n\
                     log.dirs=/data\n";
         let properties = Properties::parse(text).expect("well formed");
-        let found = format_differences(&from_defaults(&properties));
+        let listed = format_differences(&from_defaults(&properties));
         assert!(
-            found.contains(&"num.partitions=6 (1)".to_owned()),
-            "{found:?}"
+            listed.contains(&"num.partitions=6 (1)".to_owned()),
+            "{listed:?}"
         );
         assert!(
-            found.contains(&"log.dirs=/data (-)".to_owned()),
-            "{found:?}"
+            listed.contains(&"log.dirs=/data (-)".to_owned()),
+            "{listed:?}"
         );
         let hidden = "highwater.zookeeper.sasl.password=- (-)".to_owned();
-        assert!(found.contains(&hidden), "{found:?}");
-        let all = found.join(" ");
+        assert!(listed.contains(&hidden), "{listed:?}");
+        let all = listed.join(" ");
         for same in [
             "log.retention.hours",
             "auto.create",
@@ -98,20 +98,18 @@ mod tests {
 
     #[test]
     fn defaults_differing_from_kafka_are_listed_unless_set() {
-        let found = |text: &str| {
+        let listed = |text: &str| {
             let properties = Properties::parse(text).expect("well formed");
             let config = BrokerConfig::from_properties(&properties, "box");
             format_differences(&from_kafka(&config.expect("accepted").0)).join(" ")
         };
         let lag = "replica.lag.time.max.ms=10000 (30000)";
-        assert!(found("").contains(lag) && !found("").contains("zookeeper"));
+        assert!(listed("").contains(lag) && !listed("").contains("zookeeper"));
         assert!(
-            found("broker.id=1\nzookeeper.connect=zk").contains("zookeeper.session.timeout.ms")
+            listed("broker.id=1\nzookeeper.connect=zk").contains("zookeeper.session.timeout.ms")
         );
-        assert!(!found("replica.lag.time.max.ms=20000").contains("replica.lag"));
+        assert!(!listed("replica.lag.time.max.ms=20000").contains("replica.lag"));
         // With this fetch wait, the lag limit falls back to Kafka's default.
-        assert!(!found("replica.fetch.wait.max.ms=20000").contains("replica.lag"));
+        assert!(!listed("replica.fetch.wait.max.ms=20000").contains("replica.lag"));
     }
 }
-// RENAME all shown lines
-// RENAME all found listed

@@ -19,9 +19,9 @@ pub(crate) fn check(read: &SettingsReader<'_, '_>, errors: &mut Vec<ConfigError>
         read.static_text(key)
             .is_some_and(|text| list(text).next().is_some())
     };
-    let is_empty = |key| read.set.contains_key(key) && !has_entry(key);
-    let mut refuse = |key: &str, why: &str, remedy: &str| {
-        let reason = format!("{key} is empty: {why}");
+    let is_empty = |key| read.static_settings.contains_key(key) && !has_entry(key);
+    let mut reject = |key: &str, consequence: &str, remedy: &str| {
+        let reason = format!("{key} is empty: {consequence}");
         errors.push(ConfigError::new(key, None, reason).remedy(remedy));
     };
     if has_entry(ZOOKEEPER) {
@@ -29,7 +29,7 @@ pub(crate) fn check(read: &SettingsReader<'_, '_>, errors: &mut Vec<ConfigError>
         return;
     }
     if is_empty(ZOOKEEPER) && !has_entry(ROLES) {
-        refuse(
+        reject(
             ZOOKEEPER,
             "the node would start a cluster of its own",
             "Name the servers of the ensemble, or remove the line to start a cluster without \
@@ -37,14 +37,14 @@ pub(crate) fn check(read: &SettingsReader<'_, '_>, errors: &mut Vec<ConfigError>
         );
     }
     if is_empty(ROLES) {
-        refuse(
+        reject(
             ROLES,
             "the node would be broker and controller",
             "Set it to broker, to controller or to broker,controller",
         );
     }
     if is_empty(CONTROLLERS) {
-        refuse(
+        reject(
             CONTROLLERS,
             "the controllers need a listener",
             "Set it to the name of a listener, such as CONTROLLER",
@@ -54,7 +54,7 @@ pub(crate) fn check(read: &SettingsReader<'_, '_>, errors: &mut Vec<ConfigError>
         return;
     }
     for key in [VOTERS, BOOTSTRAP].into_iter().filter(|key| is_empty(key)) {
-        refuse(
+        reject(
             key,
             "the node would start a cluster of its own",
             "Name all controllers in controller.quorum.voters, each as id@host:port",
@@ -134,5 +134,3 @@ mod tests {
         assert_eq!(errors(zookeeper), [""; 0]);
     }
 }
-// RENAME all refuse reject
-// RENAME all why consequence

@@ -59,10 +59,10 @@ pub struct Warning {
 const NO_EFFECT: &str = "has no effect: ";
 
 impl Warning {
-    pub(crate) fn no_effect(key: &str, why: &str) -> Self {
+    pub(crate) fn no_effect(key: &str, reason: &str) -> Self {
         Self {
             key: key.to_owned(),
-            effect: format!("{NO_EFFECT}{why}"),
+            effect: format!("{NO_EFFECT}{reason}"),
         }
     }
 
@@ -77,4 +77,3 @@ impl fmt::Display for Warning {
         write!(out, "{} {}", self.key, self.effect)
     }
 }
-// RENAME all why reason

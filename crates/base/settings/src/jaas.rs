@@ -44,7 +44,7 @@ impl LoginModule {
     /// other's `username` and `password`. If several user names are defined, Kafka picks an
     /// arbitrary one; Highwater prefers the one in the mechanism's own module.
     pub(crate) fn merge(modules: &[Self], mechanism: Mechanism) -> Self {
-        let own = modules.iter().filter(|module| module.is_for(mechanism));
+        let matching = modules.iter().filter(|module| module.is_for(mechanism));
         let shared = modules
             .iter()
             .filter(|module| {
@@ -53,7 +53,7 @@ impl LoginModule {
             .flat_map(|module| &module.options)
             .filter(|(key, _)| ["username", "password"].contains(&key.as_str()));
         let mut options = BTreeMap::new();
-        for (key, value) in own.flat_map(|module| &module.options).chain(shared) {
+        for (key, value) in matching.flat_map(|module| &module.options).chain(shared) {
             options.entry(key.clone()).or_insert_with(|| value.clone());
         }
         Self {
@@ -161,12 +161,12 @@ impl JaasFile {
     pub fn parse(text: &str) -> Result<Self, String> {
         let text = text.replace("\r\n", "\n").replace('\r', "\n");
         let mut tokens = Tokens(text.chars().peekable());
-        let sections = tokens.sections().map_err(|why| {
+        let sections = tokens.sections().map_err(|reason| {
             // The last character read may be the line break that caused the error.
             let read = text.chars().count() - tokens.0.count();
             let before = text.chars().take(read.saturating_sub(1));
             let line = before.filter(|character| *character == '\n').count() + 1;
-            format!("line {line}: {why}")
+            format!("line {line}: {reason}")
         })?;
         Ok(Self { sections })
     }
@@ -195,7 +195,12 @@ impl Tokens<'_> {
             let name = match self.next()? {
                 None => return Ok(sections),
                 Some(Token::Word(name)) => name,
-                Some(other) => return Err(unexpected(Some(other), "the name of a section")),
+                Some(other) => {
+                    return Err(unexpected_token_message(
+                        Some(other),
+                        "the name of a section",
+                    ));
+                }
             };
             self.expect('{', "`{` after the name of a section")?;
             if sections.contains_key(&name) {
@@ -206,7 +211,7 @@ impl Tokens<'_> {
                 match self.next()? {
                     Some(Token::Symbol('}')) => break,
                     Some(Token::Word(class)) => modules.push(self.module(class)?),
-                    other => return Err(unexpected(other, "a login module or `}`")),
+                    other => return Err(unexpected_token_message(other, "a login module or `}`")),
                 }
             }
             self.expect(';', "a semicolon after `}`")?;
@@ -220,7 +225,7 @@ impl Tokens<'_> {
         match self.next()? {
             Some(Token::Word(flag)) if flags.iter().any(|it| it.eq_ignore_ascii_case(&flag)) => {}
             other => {
-                return Err(unexpected(
+                return Err(unexpected_token_message(
                     other,
                     "`required` after the class of a login module",
                 ));
@@ -232,7 +237,7 @@ impl Tokens<'_> {
                 Some(Token::Symbol(';')) => return Ok(LoginModule { class, options }),
                 Some(Token::Word(key)) => key,
                 other => {
-                    return Err(unexpected(
+                    return Err(unexpected_token_message(
                         other,
                         "a semicolon at the end of the login module",
                     ));
@@ -250,10 +255,10 @@ impl Tokens<'_> {
         }
     }
 
-    fn expect(&mut self, sign: char, description: &str) -> Result<(), String> {
+    fn expect(&mut self, symbol: char, description: &str) -> Result<(), String> {
         match self.next()? {
-            Some(Token::Symbol(found)) if found == sign => Ok(()),
-            other => Err(unexpected(other, description)),
+            Some(Token::Symbol(found)) if found == symbol => Ok(()),
+            other => Err(unexpected_token_message(other, description)),
         }
     }
 
@@ -271,7 +276,7 @@ impl Tokens<'_> {
                     }
                     return Ok(Some(Token::Word(word)));
                 }
-                Some(sign) => return Ok(Some(Token::Symbol(sign))),
+                Some(symbol) => return Ok(Some(Token::Symbol(symbol))),
             }
         }
     }
@@ -316,8 +321,7 @@ impl Tokens<'_> {
     }
 }
 
-// RENAME unexpected unexpected_token_message
-fn unexpected(found: Option<Token>, expected: &str) -> String {
+fn unexpected_token_message(found: Option<Token>, expected: &str) -> String {
     match found {
         Some(Token::Symbol('#')) => format!("Expected {expected}. Comments start with //, not #"),
         _ => format!("Expected {expected}"),
@@ -350,7 +354,7 @@ mod tests {
 
     #[test]
     fn syntax_error_explains_cause_without_leaking_secrets() {
-        for (text, why) in [
+        for (text, reason) in [
             ("", "no login module"),
             ("a.B", "`required`"),
             ("a.B username=\"secret\";", "`required`"),
@@ -362,7 +366,7 @@ mod tests {
             ("a.B required /* ;", "comment"),
         ] {
             let error = LoginModule::parse(text).expect_err(text);
-            assert!(error.contains(why), "{text}: {error}");
+            assert!(error.contains(reason), "{text}: {error}");
             assert!(!error.contains("secret"), "{error}");
         }
     }
@@ -416,6 +420,3 @@ mod tests {
         }
     }
 }
-// RENAME all why reason
-// RENAME all own matching
-// RENAME all sign symbol

@@ -38,21 +38,18 @@ pub struct AppliedJvmOptions {
 
 /// Applies the JVM options in the environment to the properties of a node, whose provider
 /// references must already be resolved. Settings take precedence over options.
-pub fn apply_jvm_options(
-    properties: &Properties,
-    elsewhere: &dyn HostEnvironment,
-) -> AppliedJvmOptions {
+pub fn apply_jvm_options(properties: &Properties, host: &dyn HostEnvironment) -> AppliedJvmOptions {
     let mut applied = AppliedJvmOptions::new(properties);
-    let options = JvmOptions::read(Program::Server, elsewhere, &mut applied.errors);
-    let usage = Usage::for_server(properties);
+    let options = JvmOptions::read(Program::Server, host, &mut applied.errors);
+    let usage = SecurityUsage::for_server(properties);
     applied.copy_settings(&options, &usage);
     // An option may have enabled TLS for ZooKeeper.
-    let usage = Usage::for_server(&applied.properties);
-    applied.check_options(&options, &usage, elsewhere);
+    let usage = SecurityUsage::for_server(&applied.properties);
+    applied.check_options(&options, &usage, host);
     let AppliedJvmOptions {
         properties, errors, ..
     } = &mut applied;
-    login_config::apply_to_server(properties, &usage, &options, elsewhere, errors);
+    login_config::apply_to_server(properties, &usage, &options, host, errors);
     applied
 }
 
@@ -63,21 +60,21 @@ pub fn apply_jvm_options(
 /// Returns all references that cannot be resolved, or all options that cannot take effect.
 pub fn resolve_client(
     properties: &Properties,
-    elsewhere: &dyn HostEnvironment,
+    host: &dyn HostEnvironment,
 ) -> Result<Properties, Vec<ConfigError>> {
     let mut applied = AppliedJvmOptions::new(properties);
-    let options = JvmOptions::read(Program::Client, elsewhere, &mut applied.errors);
+    let options = JvmOptions::read(Program::Client, host, &mut applied.errors);
     // As in Kafka, the provider allowlist applies to a client's file, but not to a node's.
-    applied.copy_settings(&options, &Usage::default());
-    applied.properties = providers::resolve(&applied.properties, elsewhere)?;
-    let usage = Usage::for_client(&applied.properties);
+    applied.copy_settings(&options, &SecurityUsage::default());
+    applied.properties = providers::resolve(&applied.properties, host)?;
+    let usage = SecurityUsage::for_client(&applied.properties);
     applied.copy_settings(&options, &usage);
-    applied.check_options(&options, &usage, elsewhere);
+    applied.check_options(&options, &usage, host);
     if usage.uses(Feature::Tls) {
         set_default_trust_store(&mut applied.properties);
     }
     if usage.uses(Feature::Login) {
-        let result = login_config::apply_to_client(&mut applied.properties, &options, elsewhere);
+        let result = login_config::apply_to_client(&mut applied.properties, &options, host);
         applied.errors.extend(result.err());
     }
     match applied.errors.is_empty() {
@@ -98,13 +95,14 @@ impl AppliedJvmOptions {
     /// Returns whether `error` is only a consequence of an unusable JAAS file, which has already
     /// been reported.
     #[must_use]
-    // RENAME explains is_follow_up_error
-    pub fn explains(&self, error: &ConfigError) -> bool {
+    pub fn is_follow_up_error(&self, error: &ConfigError) -> bool {
         let is_unusable = self.errors.iter().any(|it| it.key == LOGIN_CONFIG);
-        is_unusable && error.key.ends_with(JAAS) && value(&self.properties, &error.key).is_none()
+        is_unusable
+            && error.key.ends_with(JAAS)
+            && non_empty_value(&self.properties, &error.key).is_none()
     }
 
-    fn copy_settings(&mut self, options: &JvmOptions, usage: &Usage) {
+    fn copy_settings(&mut self, options: &JvmOptions, usage: &SecurityUsage) {
         for (name, property) in options.iter() {
             if let Some((feature, Action::Setting(key))) = table::lookup(name)
                 && usage.uses(feature)
@@ -118,12 +116,12 @@ impl AppliedJvmOptions {
     fn check_options(
         &mut self,
         options: &JvmOptions,
-        usage: &Usage,
-        elsewhere: &dyn HostEnvironment,
+        usage: &SecurityUsage,
+        host: &dyn HostEnvironment,
     ) {
         let mut overrides = BTreeMap::new();
         if usage.uses(Feature::Tls) || usage.uses(Feature::Login) {
-            match options.security_properties(elsewhere) {
+            match options.security_properties(host) {
                 Ok(properties) => overrides = properties,
                 Err(error) => self.errors.push(error),
             }
@@ -157,7 +155,7 @@ impl AppliedJvmOptions {
 
     /// Returns advice for an option that enables revocation checks, or `None` if every TLS listener
     /// already checks a CRL.
-    fn revocation_remedy(&self, usage: &Usage) -> Option<String> {
+    fn revocation_remedy(&self, usage: &SecurityUsage) -> Option<String> {
         let prefixes: Vec<&str> = usage.tls_prefixes().collect();
         let has_crl = |prefix: &&str| listener_value(&self.properties, prefix, CRL).is_some();
         if prefixes.is_empty() {
@@ -180,7 +178,7 @@ impl AppliedJvmOptions {
 /// fallback is applied each time their settings are read, because those settings are dynamic.
 fn set_default_trust_store(properties: &mut Properties) {
     const LOCATION: &str = "ssl.truststore.location";
-    let get = |key| value(properties, key).map(str::to_owned);
+    let get = |key| non_empty_value(properties, key).map(str::to_owned);
     let has_store = get(LOCATION).is_some() || get("ssl.truststore.certificates").is_some();
     let password = get(DEFAULT_TRUST_STORE_PASSWORD);
     if let Some(location) = get(DEFAULT_TRUST_STORE).filter(|_| !has_store) {
@@ -193,8 +191,7 @@ fn set_default_trust_store(properties: &mut Properties) {
 
 /// The security features that a node or client uses. Options for other features are ignored.
 #[derive(Default)]
-// RENAME Usage SecurityUsage
-struct Usage {
+struct SecurityUsage {
     listeners: Vec<UsedListener>,
     zookeeper: bool,
     /// Whether TLS is used for ZooKeeper or an authorization server.
@@ -210,17 +207,19 @@ struct UsedListener {
     protocol: SecurityProtocol,
 }
 
-impl Usage {
+impl SecurityUsage {
     /// Skips invalid listeners, which are reported when the settings are checked.
     fn for_server(properties: &Properties) -> Self {
         const MAP: &str = "listener.security.protocol.map";
-        let map = value(properties, MAP).or_else(|| broker_setting(MAP)?.default);
+        let map = non_empty_value(properties, MAP).or_else(|| broker_setting(MAP)?.default);
         let keys = [
             "listeners",
             "controller.listener.names",
             "inter.broker.listener.name",
         ];
-        let entries = keys.into_iter().filter_map(|key| value(properties, key));
+        let entries = keys
+            .into_iter()
+            .filter_map(|key| non_empty_value(properties, key));
         let mut listeners: Vec<UsedListener> = Vec::new();
         for entry in entries.flat_map(list) {
             let name = entry.split_once("://").map_or(entry, |(name, _)| name);
@@ -235,8 +234,8 @@ impl Usage {
                 });
             }
         }
-        let zookeeper = value(properties, "zookeeper.connect").is_some();
-        let zookeeper_tls = value(properties, "zookeeper.ssl.client.enable");
+        let zookeeper = non_empty_value(properties, "zookeeper.connect").is_some();
+        let zookeeper_tls = non_empty_value(properties, "zookeeper.ssl.client.enable");
         let zookeeper_tls = zookeeper_tls.is_some_and(|value| !table::is_off(value));
         let https = properties.iter().any(|(key, value)| {
             key.ends_with(".endpoint.url") && value.trim().starts_with("https://")
@@ -249,7 +248,8 @@ impl Usage {
     }
 
     fn for_client(properties: &Properties) -> Self {
-        let protocol = value(properties, "security.protocol").and_then(SecurityProtocol::parse);
+        let protocol =
+            non_empty_value(properties, "security.protocol").and_then(SecurityProtocol::parse);
         let listener = protocol.map(|protocol| UsedListener {
             name: String::new(),
             prefix: String::new(),
@@ -281,18 +281,16 @@ impl Usage {
 }
 
 /// Returns the trimmed value of a key, or `None` if it is missing or empty.
-// RENAME value non_empty_value
-fn value<'a>(properties: &'a Properties, key: &str) -> Option<&'a str> {
+fn non_empty_value<'a>(properties: &'a Properties, key: &str) -> Option<&'a str> {
     let value = properties.get(key).map(str::trim);
     value.filter(|value| !value.is_empty())
 }
 
 /// Returns the listener's own value, or else the value for all listeners.
 fn listener_value<'a>(properties: &'a Properties, prefix: &str, key: &str) -> Option<&'a str> {
-    value(properties, &format!("{prefix}{key}")).or_else(|| value(properties, key))
+    non_empty_value(properties, &format!("{prefix}{key}"))
+        .or_else(|| non_empty_value(properties, key))
 }
 
 #[cfg(test)]
 mod tests;
-// RENAME all elsewhere host
-// RENAME all why reason

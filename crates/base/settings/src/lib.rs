@@ -13,30 +13,26 @@ mod broker;
 mod cleaner;
 mod consistency;
 mod delegation_tokens;
+mod derived_defaults;
 mod describe;
 mod differences;
 mod empty;
 mod error;
-// RENAME follow derived_defaults
-mod follow;
-// RENAME in_file raw_settings
-mod in_file;
 mod jaas;
 mod jvm;
 mod listener_prefix;
+mod listener_reader;
 mod listeners;
 mod markdown;
 mod node_listeners;
-// RENAME of_listener listener_reader
-mod of_listener;
-// RENAME parts sections
-mod parts;
 mod properties;
 mod providers;
 mod quorum;
 mod quotas;
+mod raw_settings;
 mod read;
 mod sasl;
+mod sections;
 mod setting;
 mod state_topics;
 mod table;

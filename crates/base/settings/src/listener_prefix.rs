@@ -25,7 +25,7 @@ pub(crate) fn check(
     let names = names.chain(&config.controller_listener_names);
     let names = names.chain([&config.inter_broker_listener_name]);
     let names: BTreeSet<String> = names.map(|name| name.to_lowercase()).collect();
-    for (key, value) in read.set {
+    for (key, value) in read.static_settings {
         let lower_case = key.to_lowercase();
         let Some(setting) = security_setting(&lower_case) else {
             continue;
@@ -40,7 +40,7 @@ pub(crate) fn check(
             CRL => names.contains(scope),
             _ => names.iter().any(|it| applies_to_listener(&lower_case, it)),
         };
-        let why = match is_known {
+        let reason = match is_known {
             true if *key == lower_case => continue,
             true => format!("the key must be in lower case. Rename it to {lower_case}"),
             false => format!(
@@ -61,10 +61,10 @@ pub(crate) fn check(
             errors.push(ConfigError::new(
                 key,
                 None,
-                format!("{key} would be ignored: {why}"),
+                format!("{key} would be ignored: {reason}"),
             ));
         } else if warnings.iter().all(|warning| warning.key != *key) {
-            warnings.push(Warning::no_effect(key, &why));
+            warnings.push(Warning::no_effect(key, &reason));
         }
     }
 }
@@ -122,10 +122,10 @@ mod tests {
             ),
             ("clients.ssl.provider", "has no effect"),
         ] {
-            let checked = check(BROKER, key);
-            assert_eq!(checked.errors, [], "{key}");
-            let [warning] = &checked.warnings[..] else {
-                panic!("{key}: {:?}", checked.warnings);
+            let report = check(BROKER, key);
+            assert_eq!(report.errors, [], "{key}");
+            let [warning] = &report.warnings[..] else {
+                panic!("{key}: {:?}", report.warnings);
             };
             assert!(warning.ignored_reason().is_some(), "{warning}");
             assert!(warning.to_string().contains(expected), "{warning}");
@@ -140,8 +140,8 @@ mod tests {
             (CONTROLLER, "inside"),
         ] {
             for key in [CRL, "ssl.truststore.location", "plain.sasl.jaas.config"] {
-                let checked = check(node, &format!("{name}.{key}"));
-                assert_eq!((checked.errors, checked.warnings), (vec![], vec![]));
+                let report = check(node, &format!("{name}.{key}"));
+                assert_eq!((report.errors, report.warnings), (vec![], vec![]));
             }
         }
     }
@@ -167,17 +167,15 @@ mod tests {
 
     #[test]
     fn controller_accepts_crl_of_broker_listener() {
-        let checked = check(CONTROLLER, &format!("client.{CRL}"));
-        assert_eq!((checked.errors, checked.warnings.len()), (vec![], 1));
+        let report = check(CONTROLLER, &format!("client.{CRL}"));
+        assert_eq!((report.errors, report.warnings.len()), (vec![], 1));
     }
 
     #[test]
     fn upper_case_trust_store_key_is_rejected_without_fallback_store() {
         let key = "INSIDE.ssl.truststore.location";
         assert_eq!(check(BROKER, key).errors.len(), 1);
-        let checked = check(&format!("{BROKER}\nssl.truststore.location=b"), key);
-        assert_eq!((checked.errors, checked.warnings.len()), (vec![], 1));
+        let report = check(&format!("{BROKER}\nssl.truststore.location=b"), key);
+        assert_eq!((report.errors, report.warnings.len()), (vec![], 1));
     }
 }
-// RENAME all why reason
-// RENAME all checked report

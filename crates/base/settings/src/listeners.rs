@@ -68,18 +68,18 @@ impl std::fmt::Display for Listener {
 pub(crate) fn parse(key: &str, value: &str, map: &str) -> Result<Vec<Listener>, ConfigError> {
     let mut listeners: Vec<Listener> = Vec::new();
     for entry in list(value) {
-        let refuse = |reason: String| ConfigError::new(key, Some(entry), reason);
-        let shape = || refuse("Expected NAME://host:port".to_owned());
-        let (name, address) = entry.split_once("://").ok_or_else(shape)?;
-        let (host, port) = split_address(address).ok_or_else(shape)?;
+        let reject = |reason: String| ConfigError::new(key, Some(entry), reason);
+        let syntax_error = || reject("Expected NAME://host:port".to_owned());
+        let (name, address) = entry.split_once("://").ok_or_else(syntax_error)?;
+        let (host, port) = split_address(address).ok_or_else(syntax_error)?;
         let name = name.to_ascii_uppercase();
         let protocol = protocol_of(&name, map)?.ok_or_else(|| {
-            refuse(format!("No security protocol defined for listener {name}")).remedy(format!(
+            reject(format!("No security protocol defined for listener {name}")).remedy(format!(
                 "Add {name}:PLAINTEXT to listener.security.protocol.map"
             ))
         })?;
         if listeners.iter().any(|other| other.name == name) {
-            return Err(refuse(
+            return Err(reject(
                 "Each listener must have a different name".to_owned(),
             ));
         }
@@ -110,20 +110,21 @@ pub(crate) fn split_address(address: &str) -> Option<(&str, u16)> {
         .strip_prefix('[')
         .and_then(|host| host.strip_suffix(']'))
         .unwrap_or(host);
-    let fits = |character: char| character.is_ascii_alphanumeric() || "-%._:".contains(character);
-    bare.chars().all(fits).then_some(())?;
+    let is_valid_char =
+        |character: char| character.is_ascii_alphanumeric() || "-%._:".contains(character);
+    bare.chars().all(is_valid_char).then_some(())?;
     Some((bare, port.parse().ok()?))
 }
 
 pub(crate) fn protocol_of(name: &str, map: &str) -> Result<Option<SecurityProtocol>, ConfigError> {
     let key = "listener.security.protocol.map";
     for entry in list(map) {
-        let refuse = |reason| ConfigError::new(key, Some(entry), reason);
+        let reject = |reason| ConfigError::new(key, Some(entry), reason);
         let (listener, protocol) = entry
             .split_once(':')
-            .ok_or_else(|| refuse("Expected NAME:PROTOCOL"))?;
+            .ok_or_else(|| reject("Expected NAME:PROTOCOL"))?;
         let protocol = SecurityProtocol::parse(protocol).ok_or_else(|| {
-            refuse("The protocol must be PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL")
+            reject("The protocol must be PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL")
         })?;
         if listener.eq_ignore_ascii_case(name) {
             return Ok(Some(protocol));
@@ -135,7 +136,7 @@ pub(crate) fn protocol_of(name: &str, map: &str) -> Result<Option<SecurityProtoc
 /// Rejects listeners that would bind the same address and port.
 pub(crate) fn check(key: &str, listeners: &[Listener], errors: &mut Vec<ConfigError>) {
     for (index, listener) in listeners.iter().enumerate() {
-        let shown = listener.to_string();
+        let text = listener.to_string();
         let same_port = |other: &Listener| other.port == listener.port && other.port != 0;
         let same_host = |other: &Listener| {
             other.host == listener.host || other.host.is_empty() || listener.host.is_empty()
@@ -146,7 +147,7 @@ pub(crate) fn check(key: &str, listeners: &[Listener], errors: &mut Vec<ConfigEr
             .any(|other| same_port(other) && same_host(other))
         {
             let reason = "Each listener must have a different port";
-            errors.push(ConfigError::new(key, Some(&shown), reason));
+            errors.push(ConfigError::new(key, Some(&text), reason));
         }
     }
 }
@@ -171,7 +172,3 @@ mod tests {
         assert!(error.to_string().contains("IN:PLAINTEXT"), "{error}");
     }
 }
-// RENAME all refuse reject
-// RENAME all shape syntax_error
-// RENAME all fits is_valid_char
-// RENAME all shown text

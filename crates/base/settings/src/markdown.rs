@@ -21,8 +21,7 @@ Highwater reads Kafka's `server.properties`. The supported settings come first, 
 |---|---|---|
 ";
 
-// RENAME REFUSED REJECTED_HEADER
-const REFUSED: &str = "
+const REJECTED_HEADER: &str = "
 ## Not supported
 
 A node does not start if one of these settings differs from its default, which is shown after the \
@@ -32,8 +31,7 @@ A node does not start if one of these settings differs from its default, which i
 |---|---|
 ";
 
-// RENAME IGNORED IGNORED_HEADER
-const IGNORED: &str = "
+const IGNORED_HEADER: &str = "
 ## Ignored
 
 These settings accept any valid value but have no effect. A node logs one warning for each that \
@@ -55,9 +53,13 @@ These settings come from earlier Kafka versions. Like all unknown keys, they are
 pub fn markdown() -> String {
     let mut out = INTRODUCTION.to_owned();
     for setting in broker_settings().filter(|setting| setting.kafka_default.is_some()) {
-        let ours = setting.default.unwrap_or_default();
-        let theirs = setting.kafka_default.unwrap_or_default();
-        let _ = writeln!(out, "| `{}` | {ours} | {theirs} |", setting.name);
+        let highwater_default = setting.default.unwrap_or_default();
+        let kafka_default = setting.kafka_default.unwrap_or_default();
+        let _ = writeln!(
+            out,
+            "| `{}` | {highwater_default} | {kafka_default} |",
+            setting.name
+        );
     }
     out.push_str(
         "\n## Topics\n\nIf a topic does not override a setting, the broker setting in the last \
@@ -109,31 +111,31 @@ fn append_unsupported(out: &mut String) {
         let all = broker_settings().chain(topic_settings());
         all.filter(|setting| !setting.internal)
     };
-    let refused = all().filter_map(|setting| match setting.treatment {
-        Treatment::Rejected(why) => Some((why, setting)),
+    let rejected = all().filter_map(|setting| match setting.treatment {
+        Treatment::Rejected(reason) => Some((reason, setting)),
         Treatment::Supported | Treatment::Ignored(_) => None,
     });
-    out.push_str(REFUSED);
-    append_by_reason(out, refused);
+    out.push_str(REJECTED_HEADER);
+    append_by_reason(out, rejected);
     let ignored = all().filter_map(|setting| match setting.treatment {
-        Treatment::Ignored(why) => Some((why, setting)),
+        Treatment::Ignored(reason) => Some((reason, setting)),
         Treatment::Supported | Treatment::Rejected(_) => None,
     });
-    out.push_str(IGNORED);
+    out.push_str(IGNORED_HEADER);
     append_by_reason(out, ignored);
     out.push_str(REMOVED_INTRODUCTION);
     let mut removed: BTreeMap<&str, Vec<String>> = BTreeMap::new();
-    for (key, why) in REMOVED {
-        removed.entry(why).or_default().push(format!("`{key}`"));
+    for (key, reason) in REMOVED {
+        removed.entry(reason).or_default().push(format!("`{key}`"));
     }
-    for (why, keys) in removed {
-        let _ = writeln!(out, "- {}. {why}.", keys.join(", "));
+    for (reason, keys) in removed {
+        let _ = writeln!(out, "- {}. {reason}.", keys.join(", "));
     }
 }
 
 fn append_by_reason<'a>(out: &mut String, settings: impl Iterator<Item = (&'a str, &'a Setting)>) {
     let mut reasons: BTreeMap<&str, Vec<String>> = BTreeMap::new();
-    for (why, setting) in settings {
+    for (reason, setting) in settings {
         let default = setting.default.filter(|default| !default.is_empty());
         let default =
             default.map_or_else(String::new, |default| format!(" {}", abbreviate(default)));
@@ -142,31 +144,30 @@ fn append_by_reason<'a>(out: &mut String, settings: impl Iterator<Item = (&'a st
             Scope::Topic => " (topic)",
         };
         let entry = format!("`{}`{topic}{default}", setting.name);
-        reasons.entry(why).or_default().push(entry);
+        reasons.entry(reason).or_default().push(entry);
     }
-    for (why, keys) in reasons {
-        let _ = writeln!(out, "| {} | {why} |", keys.join(", "));
+    for (reason, keys) in reasons {
+        let _ = writeln!(out, "| {} | {reason} |", keys.join(", "));
     }
 }
 
-fn append_row(out: &mut String, setting: &Setting, last: &str) {
-    let default = setting.default.map_or_else(String::new, readable);
+fn append_row(out: &mut String, setting: &Setting, last_column: &str) {
+    let default = setting.default.map_or_else(String::new, format_default);
     let kind = setting.kind.name().to_ascii_lowercase();
     let _ = writeln!(
         out,
-        "| `{}` | {kind} | {default} | {} | {} | {last} |",
+        "| `{}` | {kind} | {default} | {} | {} | {last_column} |",
         setting.name,
-        values(setting.check),
+        format_valid_values(setting.check),
         setting.doc
     );
 }
 
-// RENAME values format_valid_values
-fn values(check: Check) -> String {
+fn format_valid_values(check: Check) -> String {
     match check {
         Check::Any => String::new(),
-        Check::AtLeast(least) => format!("≥ {least}"),
-        Check::Between(least, most) => format!("{least} to {most}"),
+        Check::AtLeast(min) => format!("≥ {min}"),
+        Check::Between(min, max) => format!("{min} to {max}"),
         Check::GzipLevel => "1 to 9, -1".to_owned(),
         Check::LimitOrNone => "not 0".to_owned(),
         Check::NotEmpty => "not empty".to_owned(),
@@ -177,8 +178,7 @@ fn values(check: Check) -> String {
     }
 }
 
-// RENAME readable format_default
-fn readable(default: &str) -> String {
+fn format_default(default: &str) -> String {
     match abbreviate(default) {
         "" => "(empty)".to_owned(),
         same if same == default => format!("`{default}`"),
@@ -213,10 +213,3 @@ mod tests {
         }
     }
 }
-// RENAME all why reason
-// RENAME all refused rejected
-// RENAME all least min
-// RENAME all most max
-// RENAME all ours highwater_default
-// RENAME all theirs kafka_default
-// RENAME all last last_column

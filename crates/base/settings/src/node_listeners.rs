@@ -29,21 +29,20 @@ impl NodeListeners {
     /// listener.
     pub(crate) fn controller_listener(&self) -> Option<&Listener> {
         let mut advertised = self.advertised.iter();
-        let among_brokers = || advertised.find(|listener| listener.name == self.inter_broker_name);
-        self.advertised_controller.first().or_else(among_brokers)
+        let inter_broker = || advertised.find(|listener| listener.name == self.inter_broker_name);
+        self.advertised_controller.first().or_else(inter_broker)
     }
 
     /// Returns whether `host:port` could be this node's controller. Host names are not resolved, so
     /// any name may match.
-    // RENAME local own candidates
     pub(crate) fn may_reach_controller(&self, host: &str, port: u16) -> bool {
         let Some(advertised) = self.controller_listener() else {
             return false;
         };
         let mut bound = self.listeners.iter();
         let bound = bound.find(|listener| listener.name == advertised.name);
-        let mut own = bound.into_iter().chain([advertised]);
-        own.any(|listener| {
+        let mut candidates = bound.into_iter().chain([advertised]);
+        candidates.any(|listener| {
             let same_port = listener.port == port || listener.port == 0;
             same_port && !are_different_machines(&listener.host, host)
         })
@@ -52,17 +51,16 @@ impl NodeListeners {
 
 /// Returns whether the hosts are different IP addresses, and neither is a wildcard or loopback
 /// address.
-// RENAME local own local_host
-fn are_different_machines(own: &str, host: &str) -> bool {
-    let own_machine = |address: &IpAddr| address.is_unspecified() || address.is_loopback();
-    match (own.parse::<IpAddr>(), host.parse::<IpAddr>()) {
-        (Ok(own), Ok(host)) => own != host && !own_machine(&own) && !own_machine(&host),
+fn are_different_machines(local_host: &str, host: &str) -> bool {
+    let is_local = |address: &IpAddr| address.is_unspecified() || address.is_loopback();
+    match (local_host.parse::<IpAddr>(), host.parse::<IpAddr>()) {
+        (Ok(local_host), Ok(host)) => {
+            local_host != host && !is_local(&local_host) && !is_local(&host)
+        }
         _ => false,
     }
 }
 
-// RENAME local own bound
-// RENAME local named in_use
 pub(crate) fn node_listeners(
     read: &SettingsReader<'_, '_>,
     roles: Roles,
@@ -84,10 +82,11 @@ pub(crate) fn node_listeners(
                 .remedy("Add one of them to listeners, such as CONTROLLER://:9093"),
         );
     }
-    let mut advertised = advertised(read, &listeners, &map, host_name)?;
-    let of_controller = listeners.iter().filter(|listener| is_controller(listener));
-    let of_controller = of_controller.map(|own| advertised_or_bound(own, &advertised, host_name));
-    let advertised_controller: Vec<Listener> = of_controller.collect();
+    let mut advertised = read_advertised_listeners(read, &listeners, &map, host_name)?;
+    let controller_listeners = listeners.iter().filter(|listener| is_controller(listener));
+    let controller_listeners =
+        controller_listeners.map(|bound| advertised_or_bound(bound, &advertised, host_name));
+    let advertised_controller: Vec<Listener> = controller_listeners.collect();
     advertised.retain(|listener| !is_controller(listener));
     if roles.broker && advertised.is_empty() {
         return Err(ConfigError::new(
@@ -99,24 +98,24 @@ pub(crate) fn node_listeners(
     }
     let inter_broker_name = inter_broker_name(read, roles, &advertised)?;
     // Without a controller listener this is a single-node cluster, which talks to itself in memory.
-    let is_alone = controller_names.is_empty()
+    let is_single_node = controller_names.is_empty()
         && roles.broker
         && roles.controller
         && read.static_text("zookeeper.connect").is_none();
-    let named = ListenersInUse {
+    let in_use = ListenersInUse {
         listeners: &listeners,
         controller: controller_names.first().map(String::as_str),
         inter_broker: &inter_broker_name,
         map: &map,
     };
     let mut tls = BTreeMap::new();
-    for (name, mut uses) in named.tls_uses()? {
-        uses.connects &= !is_alone;
+    for (name, mut uses) in in_use.tls_uses()? {
+        uses.connects &= !is_single_node;
         tls.extend(tls::read_listener(read, &name, uses, errors).map(|config| (name, config)));
     }
     let mut sasl = BTreeMap::new();
-    for (name, mut uses) in named.sasl_uses(roles)? {
-        uses.client_mechanism_key = uses.client_mechanism_key.filter(|_| !is_alone);
+    for (name, mut uses) in in_use.sasl_uses(roles)? {
+        uses.client_mechanism_key = uses.client_mechanism_key.filter(|_| !is_single_node);
         uses.node_mechanism_key = controller_names
             .contains(&name)
             .then_some(CONTROLLER_MECHANISM);
@@ -135,13 +134,11 @@ pub(crate) fn node_listeners(
 
 /// Returns the advertised address of a controller listener, or its bind address if it is not
 /// advertised.
-// RENAME local own bound
-// RENAME local named matching
-fn advertised_or_bound(own: &Listener, advertised: &[Listener], host_name: &str) -> Listener {
-    let named = advertised.iter().find(|it| it.name == own.name);
-    named.cloned().unwrap_or_else(|| Listener {
-        host: host_or(own, host_name),
-        ..own.clone()
+fn advertised_or_bound(bound: &Listener, advertised: &[Listener], host_name: &str) -> Listener {
+    let matching = advertised.iter().find(|it| it.name == bound.name);
+    matching.cloned().unwrap_or_else(|| Listener {
+        host: host_or_default(bound, host_name),
+        ..bound.clone()
     })
 }
 
@@ -209,63 +206,61 @@ fn protocol_map(read: &SettingsReader<'_, '_>, controller_names: &[String]) -> S
     map
 }
 
-// RENAME host_or host_or_default
-fn host_or(listener: &Listener, host_name: &str) -> String {
+fn host_or_default(listener: &Listener, host_name: &str) -> String {
     match listener.host.is_empty() {
         true => host_name.to_owned(),
         false => listener.host.clone(),
     }
 }
 
-// RENAME local own bound
-// RENAME advertised read_advertised_listeners
-fn advertised(
+fn read_advertised_listeners(
     read: &SettingsReader<'_, '_>,
     listeners: &[Listener],
     map: &str,
     host_name: &str,
 ) -> Result<Vec<Listener>, ConfigError> {
     let key = "advertised.listeners";
-    let mut reported = match read.static_text(key).filter(|text| !text.is_empty()) {
+    let mut advertised_listeners = match read.static_text(key).filter(|text| !text.is_empty()) {
         Some(text) => listeners::parse(key, text, map)?,
         None => listeners.to_vec(),
     };
-    for listener in &mut reported {
-        listener.host = host_or(listener, host_name);
-        let shown = listener.to_string();
+    for listener in &mut advertised_listeners {
+        listener.host = host_or_default(listener, host_name);
+        let description = listener.to_string();
         if listener.host == "0.0.0.0" || listener.host == "::" {
             let reason = "Clients cannot connect to 0.0.0.0 or ::";
             let example = format!("{}://{host_name}:{}", listener.name, listener.port);
-            return Err(ConfigError::new(key, Some(&shown), reason).remedy(format!(
-                "Set {key} to a host that clients reach, such as {example}"
-            )));
+            return Err(
+                ConfigError::new(key, Some(&description), reason).remedy(format!(
+                    "Set {key} to a host that clients reach, such as {example}"
+                )),
+            );
         }
-        if !listeners.iter().any(|own| own.name == listener.name) {
+        if !listeners.iter().any(|bound| bound.name == listener.name) {
             let reason = "listeners has no listener of this name";
-            return Err(ConfigError::new(key, Some(&shown), reason).remedy(
+            return Err(ConfigError::new(key, Some(&description), reason).remedy(
                 "Use one name in both, and map its protocol in listener.security.protocol.map",
             ));
         }
     }
-    Ok(reported)
+    Ok(advertised_listeners)
 }
 
-// RENAME local named configured_name
 fn inter_broker_name(
     read: &SettingsReader<'_, '_>,
     roles: Roles,
     advertised: &[Listener],
 ) -> Result<String, ConfigError> {
     let key = "inter.broker.listener.name";
-    let named = read.static_text(key).map(str::to_ascii_uppercase);
+    let configured_name = read.static_text(key).map(str::to_ascii_uppercase);
     let protocol = read.static_text("security.inter.broker.protocol");
-    if named.is_some() && protocol.is_some() {
+    if configured_name.is_some() && protocol.is_some() {
         let reason = "It and security.inter.broker.protocol must not both be set";
-        return Err(ConfigError::new(key, named.as_deref(), reason)
+        return Err(ConfigError::new(key, configured_name.as_deref(), reason)
             .remedy("Remove security.inter.broker.protocol"));
     }
-    let explicit = named.is_some();
-    let name = named.unwrap_or_else(|| read.required("security.inter.broker.protocol"));
+    let explicit = configured_name.is_some();
+    let name = configured_name.unwrap_or_else(|| read.required("security.inter.broker.protocol"));
     if roles.broker && !advertised.iter().any(|listener| listener.name == name) {
         if let ([only], false) = (advertised, explicit) {
             return Ok(only.name.clone());
@@ -280,9 +275,3 @@ fn inter_broker_name(
     }
     Ok(name)
 }
-// RENAME all among_brokers inter_broker
-// RENAME all own_machine is_local
-// RENAME all of_controller controller_listeners
-// RENAME all is_alone is_single_node
-// RENAME all shown description
-// RENAME all reported advertised_listeners

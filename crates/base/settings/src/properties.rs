@@ -1,7 +1,7 @@
 //! Parses Java's `.properties` format: `=`, `:` or whitespace as the separator, `#` and `!`
 //! comments, escapes and line continuations.
 
-use crate::in_file::RawSettings;
+use crate::raw_settings::RawSettings;
 
 /// Key-value pairs. If a key appears twice, the last value wins.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
@@ -37,7 +37,7 @@ impl Properties {
                 let Some((_, next)) = lines.next() else { break };
                 logical.push_str(next.trim_start_matches(is_space));
             }
-            let (key, value) = split(&logical).map_err(|reason| PropertiesError {
+            let (key, value) = split_entry(&logical).map_err(|reason| PropertiesError {
                 line: index + 1,
                 reason,
             })?;
@@ -76,8 +76,7 @@ fn ends_in_continuation(line: &str) -> bool {
         == 1
 }
 
-// RENAME split split_entry
-fn split(line: &str) -> Result<(String, String), &'static str> {
+fn split_entry(line: &str) -> Result<(String, String), &'static str> {
     let mut characters = line.chars().peekable();
     let mut key = String::new();
     while let Some(&character) = characters.peek() {
@@ -85,7 +84,7 @@ fn split(line: &str) -> Result<(String, String), &'static str> {
             break;
         }
         characters.next();
-        push(&mut key, character, &mut characters)?;
+        push_unescaped(&mut key, character, &mut characters)?;
     }
     let mut separated = false;
     while let Some(&character) = characters.peek() {
@@ -98,13 +97,12 @@ fn split(line: &str) -> Result<(String, String), &'static str> {
     }
     let mut value = String::new();
     while let Some(character) = characters.next() {
-        push(&mut value, character, &mut characters)?;
+        push_unescaped(&mut value, character, &mut characters)?;
     }
     Ok((key, value))
 }
 
-// RENAME push push_unescaped
-fn push(
+fn push_unescaped(
     into: &mut String,
     character: char,
     rest: &mut impl Iterator<Item = char>,
@@ -114,7 +112,7 @@ fn push(
         return Ok(());
     }
     match rest.next() {
-        Some('u') => into.push(unicode(rest)?),
+        Some('u') => into.push(parse_unicode_escape(rest)?),
         Some('n') => into.push('\n'),
         Some('t') => into.push('\t'),
         Some('r') => into.push('\r'),
@@ -125,8 +123,7 @@ fn push(
     Ok(())
 }
 
-// RENAME unicode parse_unicode_escape
-fn unicode(rest: &mut impl Iterator<Item = char>) -> Result<char, &'static str> {
+fn parse_unicode_escape(rest: &mut impl Iterator<Item = char>) -> Result<char, &'static str> {
     let mut code = 0;
     for _ in 0..4 {
         let digit = rest.next().and_then(|character| character.to_digit(16));

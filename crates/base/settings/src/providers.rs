@@ -56,23 +56,22 @@ struct Provider {
 /// its literal text could otherwise become a password.
 ///
 /// On failure, returns all unresolved references and invalid providers.
-// RENAME local why cause
 pub fn resolve(
     properties: &Properties,
-    elsewhere: &dyn HostEnvironment,
+    host: &dyn HostEnvironment,
 ) -> Result<Properties, Vec<ConfigError>> {
     let mut errors = Vec::new();
-    let providers = providers(properties, &mut errors);
+    let providers = read_providers(properties, &mut errors);
     let mut resolved = properties.clone();
     for (key, value) in properties.iter() {
         if key.starts_with(PROVIDERS) {
             continue;
         }
-        match expand_references(value, &providers, elsewhere) {
+        match expand_references(value, &providers, host) {
             Ok(text) if text == value => {}
             Ok(text) => resolved.set(key, text),
-            Err(why) => {
-                let reason = format!("{key} refers to a value that is not there: {why}");
+            Err(cause) => {
+                let reason = format!("{key} refers to a value that is not there: {cause}");
                 errors.push(ConfigError::new(key, None, reason));
             }
         }
@@ -83,29 +82,34 @@ pub fn resolve(
     }
 }
 
-// RENAME providers read_providers
-fn providers(properties: &Properties, errors: &mut Vec<ConfigError>) -> BTreeMap<String, Provider> {
+fn read_providers(
+    properties: &Properties,
+    errors: &mut Vec<ConfigError>,
+) -> BTreeMap<String, Provider> {
     let names = properties.get(PROVIDERS).unwrap_or_default();
     let mut providers = BTreeMap::new();
     for name in list(names) {
-        let of = |key: &str| {
+        let parameter = |key: &str| {
             let value = properties.get(&format!("{PROVIDERS}.{name}.{key}"));
             value.map(str::trim).filter(|text| !text.is_empty())
         };
-        let kind = kind(properties, name, of("class")).unwrap_or_else(|error| {
+        let kind = provider_kind(properties, name, parameter("class")).unwrap_or_else(|error| {
             let kind = Kind::Unavailable(format!("provider {name} is invalid"));
             errors.push(error);
             kind
         });
-        let allowed = of("param.allowed.paths");
+        let allowed = parameter("param.allowed.paths");
         let allowed = allowed.map(|paths| list(paths).map(PathBuf::from).collect());
         providers.insert(name.to_owned(), Provider { kind, allowed });
     }
     providers
 }
 
-// RENAME kind provider_kind
-fn kind(properties: &Properties, name: &str, class: Option<&str>) -> Result<Kind, ConfigError> {
+fn provider_kind(
+    properties: &Properties,
+    name: &str,
+    class: Option<&str>,
+) -> Result<Kind, ConfigError> {
     let supported = format!(
         "Use FileConfigProvider, DirectoryConfigProvider or EnvVarConfigProvider of {}",
         PACKAGE.trim_end_matches('.')
@@ -116,8 +120,8 @@ fn kind(properties: &Properties, name: &str, class: Option<&str>) -> Result<Kind
     };
     let allowed = properties.get(ALLOWED_PROVIDERS);
     if allowed.is_some_and(|allowed| !list(allowed).any(|it| it == class)) {
-        let why = format!("{ALLOWED_PROVIDERS} does not allow {class}");
-        return Ok(Kind::Unavailable(why));
+        let reason = format!("{ALLOWED_PROVIDERS} does not allow {class}");
+        return Ok(Kind::Unavailable(reason));
     }
     Ok(match class.strip_prefix(PACKAGE) {
         Some("FileConfigProvider") => Kind::File,
@@ -148,25 +152,25 @@ fn allowlist(properties: &Properties, name: &str) -> Result<Option<Box<JavaPatte
 fn expand_references(
     value: &str,
     providers: &BTreeMap<String, Provider>,
-    elsewhere: &dyn HostEnvironment,
+    host: &dyn HostEnvironment,
 ) -> Result<String, String> {
     let mut text = String::new();
     let mut rest = value;
-    while let Some((before, behind)) = rest.split_once("${") {
+    while let Some((before, remainder)) = rest.split_once("${") {
         text.push_str(before);
-        let reference = behind.split_once('}').and_then(|(inner, rest)| {
-            let (name, asked) = inner.split_once(':')?;
-            Some((inner, providers.get(name)?, asked, rest))
+        let reference = remainder.split_once('}').and_then(|(inner, rest)| {
+            let (name, target) = inner.split_once(':')?;
+            Some((inner, providers.get(name)?, target, rest))
         });
         match reference {
-            Some((inner, provider, asked, after)) => {
-                let found = provider.get(asked, elsewhere);
-                text.push_str(&found.map_err(|why| format!("${{{inner}}}: {why}"))?);
+            Some((inner, provider, target, after)) => {
+                let result = provider.get(target, host);
+                text.push_str(&result.map_err(|reason| format!("${{{inner}}}: {reason}"))?);
                 rest = after;
             }
             None => {
                 text.push_str("${");
-                rest = behind;
+                rest = remainder;
             }
         }
     }
@@ -175,19 +179,19 @@ fn expand_references(
 }
 
 impl Provider {
-    fn get(&self, reference: &str, elsewhere: &dyn HostEnvironment) -> Result<String, String> {
+    fn get(&self, reference: &str, host: &dyn HostEnvironment) -> Result<String, String> {
         let (path, key) = reference.rsplit_once(':').unwrap_or(("", reference));
         let path = Path::new(path);
         match &self.kind {
-            Kind::Unavailable(why) => Err(why.clone()),
+            Kind::Unavailable(reason) => Err(reason.clone()),
             Kind::Environment(Some(allowlist)) if !allowlist.matches(key) => {
                 Err("param.allowlist.pattern does not allow this variable".to_owned())
             }
-            Kind::Environment(_) => elsewhere
+            Kind::Environment(_) => host
                 .variable(key)
                 .ok_or_else(|| "there is no such variable".to_owned()),
             Kind::File => {
-                let text = elsewhere.file(&self.allowed_path(path, elsewhere)?)?;
+                let text = host.file(&self.allowed_path(path, host)?)?;
                 let properties = Properties::parse(&text).map_err(|error| error.to_string())?;
                 let value = properties.get(key).map(str::to_owned);
                 value.ok_or_else(|| format!("the file has no key {key}"))
@@ -198,23 +202,19 @@ impl Provider {
                 }
                 // As in Kafka, only the directory is checked: its entries may be links to other
                 // places.
-                elsewhere.file(&self.allowed_path(path, elsewhere)?.join(key))
+                host.file(&self.allowed_path(path, host)?.join(key))
             }
         }
     }
 
     /// Returns the path to read. It is compared with `param.allowed.paths` after resolving the
     /// symbolic links of both.
-    fn allowed_path(
-        &self,
-        path: &Path,
-        elsewhere: &dyn HostEnvironment,
-    ) -> Result<PathBuf, String> {
+    fn allowed_path(&self, path: &Path, host: &dyn HostEnvironment) -> Result<PathBuf, String> {
         let Some(allowed) = &self.allowed else {
             return Ok(path.to_owned());
         };
-        let path = elsewhere.real_path(path)?;
-        let mut allowed = allowed.iter().filter_map(|it| elsewhere.real_path(it).ok());
+        let path = host.real_path(path)?;
+        let mut allowed = allowed.iter().filter_map(|it| host.real_path(it).ok());
         match allowed.any(|allowed| path.starts_with(allowed)) {
             true => Ok(path),
             false => Err("param.allowed.paths does not allow this path".to_owned()),
@@ -256,8 +256,7 @@ mod tests {
         }
     }
 
-    // RENAME DEFINED PROVIDER_DEFINITIONS
-    const DEFINED: &str = "config.providers=file,dir,env\n\
+    const PROVIDER_DEFINITIONS: &str = "config.providers=file,dir,env\n\
                            config.providers.file.class=org.apache.kafka.common.config.provider.FileConfigProvider\n\
                            config.providers.file.param.allowed.paths=/etc\n\
                            config.providers.dir.class=org.apache.kafka.common.config.provider.DirectoryConfigProvider\n\
@@ -272,19 +271,19 @@ mod tests {
     #[test]
     fn references_resolve_from_files_directories_and_environment() {
         let text = format!(
-            "{DEFINED}a=${{file:/etc/secrets.properties:password}}\n\
+            "{PROVIDER_DEFINITIONS}a=${{file:/etc/secrets.properties:password}}\n\
              b=<${{dir:/run/secrets:key}}|${{env:PASSWORD}}>\n\
              c=${{other:x}} ${{\n"
         );
-        let found = resolved(&text).expect("all are there");
-        assert_eq!(found.get("a"), Some("hunter2"));
-        assert_eq!(found.get("b"), Some("<hunter3|hunter4>"));
-        assert_eq!(found.get("c"), Some("${other:x} ${"));
+        let result = resolved(&text).expect("all are there");
+        assert_eq!(result.get("a"), Some("hunter2"));
+        assert_eq!(result.get("b"), Some("<hunter3|hunter4>"));
+        assert_eq!(result.get("c"), Some("${other:x} ${"));
     }
 
     #[test]
     fn unresolved_reference_is_rejected() {
-        for (value, why) in [
+        for (value, reason) in [
             ("${file:/etc/none:password}", "no such file"),
             ("${file:/etc/secrets.properties:user}", "no key user"),
             ("${file:/home/x:password}", "allowed.paths"),
@@ -292,8 +291,8 @@ mod tests {
             ("${dir:/run/secrets:other}", "no such file"),
             ("${env:OTHER}", "no such variable"),
         ] {
-            let errors = resolved(&format!("{DEFINED}a={value}\n")).expect_err(value);
-            assert!(errors[0].contains(why), "{errors:?}");
+            let errors = resolved(&format!("{PROVIDER_DEFINITIONS}a={value}\n")).expect_err(value);
+            assert!(errors[0].contains(reason), "{errors:?}");
         }
     }
 
@@ -311,7 +310,7 @@ mod tests {
             ("/volume", "dir:/mount:a", true),
         ] {
             let result = resolved(&format!(
-                "{DEFINED}config.providers.file.param.allowed.paths={allowed}\n\
+                "{PROVIDER_DEFINITIONS}config.providers.file.param.allowed.paths={allowed}\n\
                  config.providers.dir.param.allowed.paths={allowed}\n\
                  a=${{{reference}}}"
             ));
@@ -369,9 +368,3 @@ mod tests {
         }
     }
 }
-// RENAME all elsewhere host
-// RENAME all why reason
-// RENAME all of parameter
-// RENAME all asked target
-// RENAME all behind remainder
-// RENAME all found result

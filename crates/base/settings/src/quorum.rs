@@ -30,8 +30,7 @@ pub struct Voter {
 const VOTERS: &str = "controller.quorum.voters";
 const BOOTSTRAP: &str = "controller.quorum.bootstrap.servers";
 
-// RENAME roles parse_roles
-pub(crate) fn roles(value: Option<&str>) -> Roles {
+pub(crate) fn parse_roles(value: Option<&str>) -> Roles {
     let has = |role| value.is_some_and(|value| list(value).any(|entry| entry == role));
     match value.is_none_or(|value| list(value).next().is_none()) {
         true => Roles {
@@ -48,17 +47,17 @@ pub(crate) fn roles(value: Option<&str>) -> Roles {
 fn parse_voters(value: &str) -> Result<Vec<Voter>, ConfigError> {
     let mut voters: Vec<Voter> = Vec::new();
     for entry in list(value) {
-        let refuse = |reason| ConfigError::new(VOTERS, Some(entry), reason);
+        let reject = |reason| ConfigError::new(VOTERS, Some(entry), reason);
         let (id, address) = entry
             .split_once('@')
-            .ok_or_else(|| refuse("Expected id@host:port"))?;
+            .ok_or_else(|| reject("Expected id@host:port"))?;
         let id = id
             .parse()
             .map(BrokerId)
-            .map_err(|_| refuse("The id must be a number"))?;
-        let (host, port) = split_address(address).ok_or_else(|| refuse("Expected id@host:port"))?;
+            .map_err(|_| reject("The id must be a number"))?;
+        let (host, port) = split_address(address).ok_or_else(|| reject("Expected id@host:port"))?;
         if voters.iter().any(|voter| voter.id == id) {
-            return Err(refuse("Each voter must have a different id"));
+            return Err(reject("Each voter must have a different id"));
         }
         voters.push(Voter {
             id,
@@ -72,28 +71,27 @@ fn parse_voters(value: &str) -> Result<Vec<Voter>, ConfigError> {
 /// Checks that the only bootstrap server is this node. A controller without
 /// `controller.quorum.voters` starts a new cluster, which cannot be intended if the address belongs
 /// to another node.
-// RENAME own_address parse_own_bootstrap_address
-fn own_address(
+fn parse_own_bootstrap_address(
     server: &str,
     listeners: Option<&NodeListeners>,
 ) -> Result<(String, u16), ConfigError> {
-    let refuse = |reason| ConfigError::new(BOOTSTRAP, Some(server), reason);
-    let (host, port) = split_address(server).ok_or_else(|| refuse("Expected host:port"))?;
+    let reject = |reason| ConfigError::new(BOOTSTRAP, Some(server), reason);
+    let (host, port) = split_address(server).ok_or_else(|| reject("Expected host:port"))?;
     if listeners.is_none_or(|listeners| listeners.may_reach_controller(host, port)) {
         return Ok((host.to_owned(), port));
     }
-    let own = listeners.and_then(NodeListeners::controller_listener);
-    let own = own.map_or_else(String::new, |own| {
+    let local = listeners.and_then(NodeListeners::controller_listener);
+    let local = local.map_or_else(String::new, |local| {
         format!(
             ", or set this key to its own address {} to begin a new one",
-            format_address(&own.host, own.port)
+            format_address(&local.host, local.port)
         )
     });
     Err(
-        refuse("This is the address of another node, and this controller does not know who votes")
+        reject("This is the address of another node, and this controller does not know who votes")
             .remedy(format!(
                 "To join a cluster, name all its controllers in controller.quorum.voters, each as \
-                 id@host:port{own}"
+                 id@host:port{local}"
             )),
     )
 }
@@ -102,8 +100,8 @@ fn own_address(
 /// numbered from -2 downwards, as in Kafka.
 fn bootstrap_servers(servers: &[&str]) -> Result<Vec<Voter>, ConfigError> {
     let servers = (2..).zip(servers).map(|(number, server)| {
-        let refuse = || ConfigError::new(BOOTSTRAP, Some(server), "Expected host:port");
-        let (host, port) = split_address(server).ok_or_else(refuse)?;
+        let reject = || ConfigError::new(BOOTSTRAP, Some(server), "Expected host:port");
+        let (host, port) = split_address(server).ok_or_else(reject)?;
         Ok(Voter {
             id: BrokerId(-number),
             host: host.to_owned(),
@@ -114,18 +112,17 @@ fn bootstrap_servers(servers: &[&str]) -> Result<Vec<Voter>, ConfigError> {
 }
 
 /// Determines the voters. `listeners` are this node's listeners.
-// RENAME voters resolve_voters
-pub(crate) fn voters(
+pub(crate) fn resolve_voters(
     node: BrokerId,
     roles: Roles,
     voters: Option<&str>,
     bootstrap: Option<&str>,
     listeners: Option<&NodeListeners>,
 ) -> Result<Vec<Voter>, ConfigError> {
-    let given = parse_voters(voters.unwrap_or_default())?;
+    let configured = parse_voters(voters.unwrap_or_default())?;
     let servers: Vec<&str> = list(bootstrap.unwrap_or_default()).collect();
-    if !given.is_empty() {
-        let included = given.iter().any(|voter| voter.id == node);
+    if !configured.is_empty() {
+        let included = configured.iter().any(|voter| voter.id == node);
         return match (roles.controller, included) {
             (true, false) => Err(ConfigError::new(
                 VOTERS,
@@ -145,7 +142,7 @@ pub(crate) fn voters(
                 ),
             )
             .remedy("Add controller to process.roles, or give this broker another node.id")),
-            _ => Ok(given),
+            _ => Ok(configured),
         };
     }
     if !roles.controller && !servers.is_empty() {
@@ -171,10 +168,10 @@ pub(crate) fn voters(
         ));
     }
     let (host, port) = match servers.first() {
-        Some(server) => own_address(server, listeners)?,
+        Some(server) => parse_own_bootstrap_address(server, listeners)?,
         None => {
-            let own = listeners.and_then(NodeListeners::controller_listener);
-            own.map_or((String::new(), 0), |own| (own.host.clone(), own.port))
+            let local = listeners.and_then(NodeListeners::controller_listener);
+            local.map_or((String::new(), 0), |local| (local.host.clone(), local.port))
         }
     };
     Ok(vec![Voter {
@@ -204,14 +201,14 @@ mod tests {
     }
 
     fn check_config(roles: &str, listener: &str, server: &str) -> Result<(), String> {
-        let of_broker = match roles {
+        let broker_listener = match roles {
             "controller" => "",
             _ => "PLAINTEXT://:9092,",
         };
         let text = format!(
             "node.id=2\n\
              process.roles={roles}\n\
-             listeners={of_broker}CONTROLLER://{listener}\n\
+             listeners={broker_listener}CONTROLLER://{listener}\n\
              controller.listener.names=CONTROLLER\n\
              controller.quorum.bootstrap.servers={server}\n"
         );
@@ -240,14 +237,9 @@ mod tests {
                 ("10.0.0.2:9093", "10.0.0.1:9093"),
                 (":9093", "one:9093,two:9093"),
             ] {
-                let refused = check_config(roles, listener, server).expect_err(server);
-                assert!(refused.contains("id@host:port"), "{refused}");
+                let error = check_config(roles, listener, server).expect_err(server);
+                assert!(error.contains("id@host:port"), "{error}");
             }
         }
     }
 }
-// RENAME all refuse reject
-// RENAME all refused error
-// RENAME all given configured
-// RENAME all own local
-// RENAME all of_broker broker_listener

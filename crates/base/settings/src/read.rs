@@ -8,15 +8,14 @@ use crate::table::broker_setting;
 
 /// Reads broker settings. Every requested name must be in the table.
 pub(crate) struct SettingsReader<'l, 'a> {
-    // RENAME set static_settings
-    pub(crate) set: &'l BTreeMap<String, String>,
+    pub(crate) static_settings: &'l BTreeMap<String, String>,
     pub(crate) dynamic: &'l dyn Fn(&str) -> Option<&'a str>,
 }
 
 impl SettingsReader<'_, '_> {
     /// Returns the value in the properties file, unless it is empty.
     pub(crate) fn static_text(&self, name: &str) -> Option<&str> {
-        self.set
+        self.static_settings
             .get(name)
             .map(String::as_str)
             .filter(|text| !text.is_empty())

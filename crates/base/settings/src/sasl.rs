@@ -9,7 +9,7 @@ use authentication::{Credentials, Mechanism, Secret};
 use crate::authorization_server::{self, TokenEndpoint};
 use crate::error::{ConfigError, Warning};
 use crate::jaas::LoginModule;
-use crate::of_listener::ListenerReader;
+use crate::listener_reader::ListenerReader;
 use crate::read::SettingsReader;
 use crate::setting::list;
 use crate::table::{broker_setting, listener_setting};
@@ -67,21 +67,19 @@ pub struct SaslConfig {
 }
 
 /// Reads the SASL settings of a listener. Returns `None` if they are invalid.
-// RENAME local own client
-// RENAME local before error_count
 pub(crate) fn read_listener(
     read: &SettingsReader<'_, '_>,
     name: &str,
     uses: SaslUses,
     errors: &mut Vec<ConfigError>,
 ) -> Option<SaslConfig> {
-    let reading = SaslReader {
-        own: ListenerReader::new(read, name),
+    let reader = SaslReader {
+        listener: ListenerReader::new(read, name),
         name,
     };
-    let before = errors.len();
+    let error_count = errors.len();
     let mechanisms = match uses.accepts {
-        true => reading.mechanisms(errors),
+        true => reader.mechanisms(errors),
         false => Vec::new(),
     };
     let mut config = SaslConfig {
@@ -95,42 +93,43 @@ pub(crate) fn read_listener(
         uses,
     };
     for mechanism in config.mechanisms.clone() {
-        reading.reject_custom_handler(mechanism, errors);
-        reading.check_allowed(mechanism, errors);
+        reader.reject_custom_handler(mechanism, errors);
+        reader.check_allowed(mechanism, errors);
         config.session_lifetimes.extend(
-            reading
+            reader
                 .session_lifetime(mechanism, errors)
                 .map(|limit| (mechanism, limit)),
         );
         match mechanism {
-            Mechanism::Plain => config.users = reading.users(errors),
-            Mechanism::Scram(_) => reading.check_module(mechanism, errors),
+            Mechanism::Plain => config.users = reader.users(errors),
+            Mechanism::Scram(_) => reader.check_module(mechanism, errors),
             Mechanism::OauthBearer => {
-                reading.check_module(mechanism, errors);
-                config.tokens = tokens::read_listener(&reading.own, errors);
+                reader.check_module(mechanism, errors);
+                config.tokens = tokens::read_listener(&reader.listener, errors);
             }
         }
     }
     if let Some(key) = config.uses.client_mechanism_key {
-        let credentials = reading.credentials(key, errors);
+        let credentials = reader.credentials(key, errors);
         (config.client_credentials, config.token_endpoint) =
-            credentials.map_or((None, None), |(own, tokens)| (Some(own), tokens));
+            credentials.map_or((None, None), |(client, tokens)| (Some(client), tokens));
     }
-    if let (Some(own), Some(key)) = (&config.client_credentials, config.uses.client_mechanism_key)
+    if let (Some(client), Some(key)) =
+        (&config.client_credentials, config.uses.client_mechanism_key)
         && config.uses.accepts
-        && !config.mechanisms.contains(&own.mechanism)
+        && !config.mechanisms.contains(&client.mechanism)
     {
         let reason = format!("{MECHANISMS} of listener {name} does not have it");
-        let error = ConfigError::new(key, Some(own.mechanism.name()), reason);
+        let error = ConfigError::new(key, Some(client.mechanism.name()), reason);
         errors.push(error.remedy(format!("Add it to {MECHANISMS}")));
     }
     // Credentials are optional on a controller listener that this node does not connect to.
-    let accepted = || reading.credentials(uses.node_mechanism_key?, &mut Vec::new());
+    let accepted = || reader.credentials(uses.node_mechanism_key?, &mut Vec::new());
     config.node_user = config
         .client_credentials
         .clone()
         .or_else(|| Some(accepted()?.0));
-    (errors.len() == before).then_some(config)
+    (errors.len() == error_count).then_some(config)
 }
 
 /// Whether a setting names one of Kafka's OAuth classes, whose behavior Highwater implements.
@@ -159,27 +158,29 @@ pub(crate) fn warnings(listeners: &BTreeMap<String, SaslConfig>) -> impl Iterato
 }
 
 struct SaslReader<'r, 'l, 'a> {
-    // RENAME own listener
-    own: ListenerReader<'r, 'l, 'a>,
+    listener: ListenerReader<'r, 'l, 'a>,
     name: &'r str,
 }
 
 impl SaslReader<'_, '_, '_> {
     fn mechanisms(&self, errors: &mut Vec<ConfigError>) -> Vec<Mechanism> {
-        let set = self.own.text(MECHANISMS);
-        let key = self.own.effective_key(MECHANISMS);
+        let configured = self.listener.text(MECHANISMS);
+        let key = self.listener.effective_key(MECHANISMS);
         let mut mechanisms = Vec::new();
         // Kafka's default applies if the setting is missing.
-        for name in list(set.unwrap_or("GSSAPI")) {
-            match mechanism(name) {
+        for name in list(configured.unwrap_or("GSSAPI")) {
+            match parse_mechanism(name) {
                 Ok(mechanism) if mechanisms.contains(&mechanism) => {}
                 Ok(mechanism) => mechanisms.push(mechanism),
-                Err(why) => {
-                    errors.push(unsupported_mechanism_error(&key, name, set.is_some(), &why))
-                }
+                Err(cause) => errors.push(unsupported_mechanism_error(
+                    &key,
+                    name,
+                    configured.is_some(),
+                    &cause,
+                )),
             }
         }
-        if set.is_some_and(|set| list(set).next().is_none()) {
+        if configured.is_some_and(|configured| list(configured).next().is_none()) {
             let reason = format!("Listener {} needs a mechanism of SASL", self.name);
             errors.push(ConfigError::new(&key, None, reason));
         }
@@ -190,7 +191,7 @@ impl SaslReader<'_, '_, '_> {
     fn key(&self, mechanism: Mechanism, key: &str) -> String {
         format!(
             "{}{}.{key}",
-            self.own.prefix,
+            self.listener.prefix,
             mechanism.name().to_lowercase()
         )
     }
@@ -204,7 +205,7 @@ impl SaslReader<'_, '_, '_> {
     ) -> Option<(String, LoginModule)> {
         let key = self.key(mechanism, JAAS);
         let class = LoginModule::class_for(mechanism);
-        let Some(text) = self.own.current(&key) else {
+        let Some(text) = self.listener.exact_value(&key) else {
             let reason = format!("{key} is missing: {mechanism} needs it");
             errors.push(ConfigError::new(&key, None, reason).remedy(format!(
                 "Set it to {class} required and its options, with a semicolon at the end, or name \
@@ -215,8 +216,8 @@ impl SaslReader<'_, '_, '_> {
         };
         let module = match LoginModule::parse(text) {
             Ok(module) => module,
-            Err(why) => {
-                let reason = format!("{key} cannot be read: {why}");
+            Err(cause) => {
+                let reason = format!("{key} cannot be read: {cause}");
                 errors.push(ConfigError::new(&key, None, reason));
                 return None;
             }
@@ -233,7 +234,7 @@ impl SaslReader<'_, '_, '_> {
     }
 
     fn check_allowed(&self, mechanism: Mechanism, errors: &mut Vec<ConfigError>) {
-        let setting = |key: &str| self.own.static_values().get(key).map(String::as_str);
+        let setting = |key: &str| self.listener.static_values().get(key).map(String::as_str);
         if let Err(reason) = LoginModule::check_allowed(mechanism, setting) {
             errors.push(ConfigError::new(MECHANISMS, None, reason));
         }
@@ -242,7 +243,11 @@ impl SaslReader<'_, '_, '_> {
     /// SCRAM and OAUTHBEARER need no login module on the server side, but one that is set must be
     /// valid.
     fn check_module(&self, mechanism: Mechanism, errors: &mut Vec<ConfigError>) {
-        if self.own.current(&self.key(mechanism, JAAS)).is_some() {
+        if self
+            .listener
+            .exact_value(&self.key(mechanism, JAAS))
+            .is_some()
+        {
             self.module(mechanism, errors);
         }
     }
@@ -266,20 +271,25 @@ impl SaslReader<'_, '_, '_> {
         key: &str,
         errors: &mut Vec<ConfigError>,
     ) -> Option<(Credentials, Option<TokenEndpoint>)> {
-        let set = self.own.current(key);
-        let name = set.unwrap_or("GSSAPI");
-        let mechanism = match mechanism(name) {
+        let configured = self.listener.exact_value(key);
+        let name = configured.unwrap_or("GSSAPI");
+        let mechanism = match parse_mechanism(name) {
             Ok(mechanism) => mechanism,
-            Err(why) => {
-                errors.push(unsupported_mechanism_error(key, name, set.is_some(), &why));
+            Err(cause) => {
+                errors.push(unsupported_mechanism_error(
+                    key,
+                    name,
+                    configured.is_some(),
+                    &cause,
+                ));
                 return None;
             }
         };
         self.check_allowed(mechanism, errors);
         let (key, module) = self.module(mechanism, errors)?;
         if mechanism == Mechanism::OauthBearer {
-            let reading = authorization_server::OauthReader(&self.own);
-            let endpoint = reading.token_endpoint(&module, errors)?;
+            let reader = authorization_server::OauthReader(&self.listener);
+            let endpoint = reader.token_endpoint(&module, errors)?;
             let credentials = Credentials {
                 mechanism,
                 user: endpoint.client_id.clone(),
@@ -316,13 +326,17 @@ impl SaslReader<'_, '_, '_> {
     /// Rejects a custom callback handler. Ignoring it could admit clients that it would have
     /// rejected.
     fn reject_custom_handler(&self, mechanism: Mechanism, errors: &mut Vec<ConfigError>) {
-        let of_mechanism = self.key(mechanism, HANDLER);
-        let of_listener = format!("{}{HANDLER}", self.own.prefix);
-        for key in [&of_mechanism, &of_listener, HANDLER] {
+        let mechanism_key = self.key(mechanism, HANDLER);
+        let listener_key = format!("{}{HANDLER}", self.listener.prefix);
+        for key in [&mechanism_key, &listener_key, HANDLER] {
             let is_known = |class: &&str| {
                 mechanism == Mechanism::OauthBearer && TOKEN_HANDLERS.contains(class)
             };
-            if let Some(class) = self.own.current(key).filter(|class| !is_known(class)) {
+            if let Some(class) = self
+                .listener
+                .exact_value(key)
+                .filter(|class| !is_known(class))
+            {
                 let reason = format!("A Java class cannot decide who logs in with {mechanism}");
                 let error = ConfigError::new(key, Some(class), reason);
                 errors.push(error.remedy(format!("Remove {key} to log in without it")));
@@ -335,12 +349,12 @@ impl SaslReader<'_, '_, '_> {
         mechanism: Mechanism,
         errors: &mut Vec<ConfigError>,
     ) -> Option<Duration> {
-        let of_mechanism = self.key(mechanism, REAUTHENTICATION);
-        let (key, text) = match self.own.current(&of_mechanism) {
-            Some(text) => (of_mechanism, text),
+        let mechanism_key = self.key(mechanism, REAUTHENTICATION);
+        let (key, text) = match self.listener.exact_value(&mechanism_key) {
+            Some(text) => (mechanism_key, text),
             None => (
-                self.own.effective_key(REAUTHENTICATION),
-                self.own.text(REAUTHENTICATION)?,
+                self.listener.effective_key(REAUTHENTICATION),
+                self.listener.text(REAUTHENTICATION)?,
             ),
         };
         match text.parse::<i64>() {
@@ -357,8 +371,7 @@ impl SaslReader<'_, '_, '_> {
 }
 
 /// Parses a mechanism name, or explains why it is not supported.
-// RENAME mechanism parse_mechanism
-fn mechanism(name: &str) -> Result<Mechanism, String> {
+fn parse_mechanism(name: &str) -> Result<Mechanism, String> {
     let names = Mechanism::ALL.map(Mechanism::name).join(", ");
     match Mechanism::from_name(name) {
         Some(mechanism) => Ok(mechanism),
@@ -369,13 +382,13 @@ fn mechanism(name: &str) -> Result<Mechanism, String> {
     }
 }
 
-fn unsupported_mechanism_error(key: &str, name: &str, is_set: bool, why: &str) -> ConfigError {
+fn unsupported_mechanism_error(key: &str, name: &str, is_set: bool, cause: &str) -> ConfigError {
     match is_set {
-        true => ConfigError::new(key, Some(name), why),
+        true => ConfigError::new(key, Some(name), cause),
         false => ConfigError::new(
             key,
             None,
-            format!("{key} is missing, and its default is {name}. {why}"),
+            format!("{key} is missing, and its default is {name}. {cause}"),
         )
         .remedy(format!("Set {key}")),
     }
@@ -383,8 +396,3 @@ fn unsupported_mechanism_error(key: &str, name: &str, is_set: bool, why: &str) -
 
 #[cfg(test)]
 mod tests;
-// RENAME all reading reader
-// RENAME all of_mechanism mechanism_key
-// RENAME all of_listener listener_key
-// RENAME all why cause
-// RENAME all set configured

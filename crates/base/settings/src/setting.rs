@@ -102,8 +102,7 @@ pub struct Setting {
     pub check: Check,
     /// Kafka 3's minimum, if it was lower than the current one. In a properties file, a value
     /// between the two is accepted and raised to the current minimum.
-    // RENAME raised_from legacy_minimum
-    pub raised_from: Option<i64>,
+    pub legacy_minimum: Option<i64>,
     pub importance: Importance,
     pub treatment: Treatment,
     /// Whether the setting is only for tests and experiments, and so is hidden from descriptions.
@@ -130,7 +129,7 @@ impl Setting {
             scope,
             update: UpdateMode::ReadOnly,
             check: Check::Any,
-            raised_from: None,
+            legacy_minimum: None,
             importance: Importance::Medium,
             treatment: Treatment::Supported,
             internal: false,
@@ -178,26 +177,25 @@ impl Setting {
         self
     }
 
-    pub(crate) const fn at_least(self, least: i64) -> Self {
-        self.check(Check::AtLeast(least))
+    pub(crate) const fn at_least(self, min: i64) -> Self {
+        self.check(Check::AtLeast(min))
     }
 
-    // RENAME raised_from legacy_minimum
-    pub(crate) const fn raised_from(mut self, least: i64) -> Self {
-        self.raised_from = Some(least);
+    pub(crate) const fn legacy_minimum(mut self, min: i64) -> Self {
+        self.legacy_minimum = Some(min);
         self
     }
 
-    pub(crate) const fn between(self, least: i64, most: i64) -> Self {
-        self.check(Check::Between(least, most))
+    pub(crate) const fn between(self, min: i64, max: i64) -> Self {
+        self.check(Check::Between(min, max))
     }
 
-    pub(crate) const fn one_of(self, words: &'static [&'static str]) -> Self {
-        self.check(Check::OneOf(words))
+    pub(crate) const fn one_of(self, allowed: &'static [&'static str]) -> Self {
+        self.check(Check::OneOf(allowed))
     }
 
-    pub(crate) const fn each_of(self, words: &'static [&'static str]) -> Self {
-        self.check(Check::EachOf(words))
+    pub(crate) const fn each_of(self, allowed: &'static [&'static str]) -> Self {
+        self.check(Check::EachOf(allowed))
     }
 
     pub(crate) const fn high(mut self) -> Self {
@@ -230,13 +228,13 @@ impl Setting {
         self
     }
 
-    pub(crate) const fn ignored(mut self, why: &'static str) -> Self {
-        self.treatment = Treatment::Ignored(why);
+    pub(crate) const fn ignored(mut self, reason: &'static str) -> Self {
+        self.treatment = Treatment::Ignored(reason);
         self
     }
 
-    pub(crate) const fn rejected(mut self, why: &'static str) -> Self {
-        self.treatment = Treatment::Rejected(why);
+    pub(crate) const fn rejected(mut self, reason: &'static str) -> Self {
+        self.treatment = Treatment::Rejected(reason);
         self
     }
 
@@ -259,18 +257,20 @@ impl Setting {
         };
         match (self.default, self.kafka_default) {
             (None, None) => value.trim().is_empty(),
-            (ours, kafkas) => [ours, kafkas].into_iter().flatten().any(same),
+            (highwater_default, kafka_default) => [highwater_default, kafka_default]
+                .into_iter()
+                .flatten()
+                .any(same),
         }
     }
 
     /// Checks that `value` has the right type and satisfies the constraint.
-    // RENAME local why cause
     pub fn validate(&self, value: &str) -> Result<(), ConfigError> {
         let value = value.trim();
-        let refuse = |reason: String| Err(ConfigError::new(self.name, Some(value), reason));
-        let whole = match self.kind {
+        let reject = |reason: String| Err(ConfigError::new(self.name, Some(value), reason));
+        let integer = match self.kind {
             Kind::Boolean if !is_boolean(value) => {
-                return refuse("Expected value to be either true or false".to_owned());
+                return reject("Expected value to be either true or false".to_owned());
             }
             Kind::Int => value.parse::<i32>().ok().map(i64::from),
             Kind::Short => value.parse::<i16>().ok().map(i64::from),
@@ -280,21 +280,21 @@ impl Setting {
                 return self.validate_text(value);
             }
         };
-        let Some(whole) = whole else {
-            return refuse(format!("Not a number of type {}", self.kind.name()));
+        let Some(integer) = integer else {
+            return reject(format!("Not a number of type {}", self.kind.name()));
         };
         match self.check {
-            Check::AtLeast(least) | Check::Between(least, _) if whole < least => {
-                refuse(format!("Value must be at least {least}"))
+            Check::AtLeast(min) | Check::Between(min, _) if integer < min => {
+                reject(format!("Value must be at least {min}"))
             }
-            Check::Between(_, most) if whole > most => {
-                refuse(format!("Value must be no more than {most}"))
+            Check::Between(_, max) if integer > max => {
+                reject(format!("Value must be no more than {max}"))
             }
-            Check::GzipLevel if whole != -1 && !(1..=9).contains(&whole) => {
-                refuse("Value must be between 1 and 9 or equal to -1".to_owned())
+            Check::GzipLevel if integer != -1 && !(1..=9).contains(&integer) => {
+                reject("Value must be between 1 and 9 or equal to -1".to_owned())
             }
-            Check::LimitOrNone if whole == 0 => {
-                refuse("Value must be at least 1, or -1 for no limit".to_owned())
+            Check::LimitOrNone if integer == 0 => {
+                reject("Value must be at least 1, or -1 for no limit".to_owned())
             }
             _ => Ok(()),
         }
@@ -318,11 +318,11 @@ impl Setting {
     /// Returns the current minimum if `value` is below it but is still accepted in a properties
     /// file.
     pub(crate) fn raised_minimum(&self, value: &str) -> Option<i64> {
-        let (Check::AtLeast(least), Some(former)) = (self.check, self.raised_from) else {
+        let (Check::AtLeast(min), Some(former)) = (self.check, self.legacy_minimum) else {
             return None;
         };
         let number = value.trim().parse::<i64>().ok()?;
-        (former..least).contains(&number).then_some(least)
+        (former..min).contains(&number).then_some(min)
     }
 
     /// Returns the valid value closest to a stored one, or `None` if it cannot be corrected.
@@ -333,8 +333,8 @@ impl Setting {
         }
         let number = value.parse::<i64>().ok()?;
         let nearest = match self.check {
-            Check::AtLeast(least) => number.max(least),
-            Check::Between(least, most) => number.clamp(least, most),
+            Check::AtLeast(min) => number.max(min),
+            Check::Between(min, max) => number.clamp(min, max),
             _ => return None,
         };
         let nearest = nearest.to_string();
@@ -348,32 +348,35 @@ impl Setting {
         reason = "the bounds of floating-point settings are small integers"
     )]
     fn validate_double(&self, value: &str) -> Result<(), ConfigError> {
-        let refuse = |reason: String| Err(ConfigError::new(self.name, Some(value), reason));
+        let reject = |reason: String| Err(ConfigError::new(self.name, Some(value), reason));
         let Ok(number) = value.parse::<f64>() else {
-            return refuse("Not a number of type DOUBLE".to_owned());
+            return reject("Not a number of type DOUBLE".to_owned());
         };
         match self.check {
-            _ if number.is_nan() => refuse("Not a number of type DOUBLE".to_owned()),
-            Check::AtLeast(least) | Check::Between(least, _) if number < least as f64 => {
-                refuse(format!("Value must be at least {least}"))
+            _ if number.is_nan() => reject("Not a number of type DOUBLE".to_owned()),
+            Check::AtLeast(min) | Check::Between(min, _) if number < min as f64 => {
+                reject(format!("Value must be at least {min}"))
             }
-            Check::Between(_, most) if number > most as f64 => {
-                refuse(format!("Value must be no more than {most}"))
+            Check::Between(_, max) if number > max as f64 => {
+                reject(format!("Value must be no more than {max}"))
             }
             _ => Ok(()),
         }
     }
 
     fn validate_text(&self, value: &str) -> Result<(), ConfigError> {
-        let refuse =
-            |bad: &str, reason: String| Err(ConfigError::new(self.name, Some(bad), reason));
+        let reject =
+            |invalid: &str, reason: String| Err(ConfigError::new(self.name, Some(invalid), reason));
         match self.check {
-            Check::OneOf(words) if !words.contains(&value) => refuse(
+            Check::OneOf(allowed) if !allowed.contains(&value) => reject(
                 value,
-                format!("String must be one of: {}", words.join(", ")),
+                format!("String must be one of: {}", allowed.join(", ")),
             ),
-            Check::EachOf(words) => match list(value).find(|word| !words.contains(word)) {
-                Some(bad) => refuse(bad, format!("String must be one of: {}", words.join(", "))),
+            Check::EachOf(allowed) => match list(value).find(|word| !allowed.contains(word)) {
+                Some(invalid) => reject(
+                    invalid,
+                    format!("String must be one of: {}", allowed.join(", ")),
+                ),
                 None => Ok(()),
             },
             Check::NotEmpty if list(value).next().is_none() => {
@@ -383,13 +386,13 @@ impl Setting {
                 )
             }
             Check::HostLimits => match list(value).find(|entry| host_limit(entry).is_none()) {
-                Some(bad) => refuse(
-                    bad,
+                Some(invalid) => reject(
+                    invalid,
                     "Expected a list of limits, each as host:connections".to_owned(),
                 ),
                 None => Ok(()),
             },
-            Check::Throttled if value != "*" && !list(value).all(is_replica) => refuse(
+            Check::Throttled if value != "*" && !list(value).all(is_replica) => reject(
                 value,
                 "Expected * or a list of replicas, each as partition:broker".to_owned(),
             ),
@@ -455,12 +458,3 @@ fn is_replica(entry: &str) -> bool {
         .split_once(':')
         .is_some_and(|(partition, broker)| number(partition) && number(broker))
 }
-// RENAME all why reason
-// RENAME all least min
-// RENAME all most max
-// RENAME all refuse reject
-// RENAME all whole integer
-// RENAME all bad invalid
-// RENAME all ours highwater_default
-// RENAME all kafkas kafka_default
-// RENAME all words allowed

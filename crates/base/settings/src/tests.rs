@@ -220,7 +220,6 @@ fn all_errors_are_reported_at_once_without_passwords() {
 }
 
 #[test]
-// RENAME local own overrides
 fn topic_uses_value_with_highest_precedence() {
     let (config, _) = expect_valid(
         "log.retention.hours=2\nlog.roll.ms=5000\nlog.roll.hours=1\nlog.segment.bytes=2097152",
@@ -238,14 +237,14 @@ fn topic_uses_value_with_highest_precedence() {
         TopicConfig::resolve(none, dynamic, &config).retention_ms,
         Some(60_000)
     );
-    let own = |key: &str| match key {
+    let overrides = |key: &str| match key {
         "retention.ms" => Some("-1"),
         "segment.bytes" => Some("nonsense"),
         "cleanup.policy" => Some("compact, delete"),
         "compression.type" => Some("zstd"),
         _ => None,
     };
-    let resolved = TopicConfig::resolve(own, dynamic, &config);
+    let resolved = TopicConfig::resolve(overrides, dynamic, &config);
     assert_eq!(
         (resolved.retention_ms, resolved.segment_bytes),
         (None, 2_097_152)
@@ -340,13 +339,12 @@ fn only_valid_dynamic_settings_can_be_changed() {
 }
 
 #[test]
-// RENAME local own overrides
 fn description_reports_source_of_each_value() {
     let (config, _) =
         expect_valid("log.retention.hours=2\nsome.plugin.key=1\nmin.insync.replicas=2");
     let none = |_: &str| None;
-    let own = |key: &str| (key == "segment.bytes").then_some("1048576");
-    let topic = describe_topic(&own, &none, &none, &config);
+    let overrides = |key: &str| (key == "segment.bytes").then_some("1048576");
+    let topic = describe_topic(&overrides, &none, &none, &config);
     let find = |name: &str| {
         topic
             .iter()
@@ -396,26 +394,25 @@ fn bound_port_updates_listeners_and_voter() {
 
 #[test]
 fn metrics_listener_is_parsed_and_off_by_default() {
-    let of = |text: &str| {
+    let metrics_listener = |text: &str| {
         expect_valid(&format!("{COMBINED}{text}"))
             .0
             .metrics_listener
     };
-    assert_eq!(of(""), None);
-    assert_eq!(of("highwater.metrics.listener=\n"), None);
-    let reported = of("highwater.metrics.listener=127.0.0.1:9464\n");
+    assert_eq!(metrics_listener(""), None);
+    assert_eq!(metrics_listener("highwater.metrics.listener=\n"), None);
+    let reported = metrics_listener("highwater.metrics.listener=127.0.0.1:9464\n");
     assert_eq!(reported, Some(("127.0.0.1".to_owned(), 9464)));
-    let all = of("highwater.metrics.listener=[::]:0\n");
+    let all = metrics_listener("highwater.metrics.listener=[::]:0\n");
     assert_eq!(all, Some(("::".to_owned(), 0)));
-    let why = expect_errors(&format!("{COMBINED}highwater.metrics.listener=9464\n"));
+    let error = expect_errors(&format!("{COMBINED}highwater.metrics.listener=9464\n"));
     assert!(
-        why.contains("Expected HOST:PORT. Write highwater.metrics.listener="),
-        "{why}"
+        error.contains("Expected HOST:PORT. Write highwater.metrics.listener="),
+        "{error}"
     );
 }
 
 #[test]
-// RENAME local own local_voter
 fn kafka_3_sample_file_configures_zookeeper_mode() {
     let text = "broker.id=0\n\
                 num.network.threads=3\n\
@@ -435,12 +432,12 @@ fn kafka_3_sample_file_configures_zookeeper_mode() {
     assert_eq!(zookeeper.session_timeout, Duration::from_secs(6));
     assert_eq!(zookeeper.connection_timeout, Duration::from_secs(18));
     // The controller uses the broker's address.
-    let own = Voter {
+    let local_voter = Voter {
         id: BrokerId(0),
         host: "box".to_owned(),
         port: 9092,
     };
-    assert_eq!(config.quorum.voters, [own]);
+    assert_eq!(config.quorum.voters, [local_voter]);
 }
 
 #[test]
@@ -513,8 +510,8 @@ fn zookeeper_store_without_pem_extension_needs_pem_type() {
              {other}\n\
              {key}.location=/file"
         );
-        let refused = expect_errors(&text);
-        assert!(refused.contains(&format!("{key}.type=PEM")), "{refused}");
+        let error = expect_errors(&text);
+        assert!(error.contains(&format!("{key}.type=PEM")), "{error}");
         expect_valid(&format!("{text}\n{key}.type=PEM"));
     }
 }
@@ -531,8 +528,11 @@ fn removed_setting_warning_names_replacement() {
         ("some.plugin.key", "no setting has this name"),
     ] {
         let (_, warnings) = expect_valid(&format!("{key}=1"));
-        let said: Vec<String> = warnings.iter().map(ToString::to_string).collect();
-        assert!(said.len() == 1 && said[0].contains(replacement), "{said:?}");
+        let messages: Vec<String> = warnings.iter().map(ToString::to_string).collect();
+        assert!(
+            messages.len() == 1 && messages[0].contains(replacement),
+            "{messages:?}"
+        );
     }
 }
 
@@ -542,8 +542,8 @@ fn non_default_value(setting: &Setting) -> Option<String> {
         Check::OneOf(words) | Check::EachOf(words) => {
             words.iter().map(|word| (*word).to_owned()).collect()
         }
-        Check::AtLeast(least) | Check::Between(least, _) => {
-            vec![least.to_string(), (least + 1).to_string()]
+        Check::AtLeast(min) | Check::Between(min, _) => {
+            vec![min.to_string(), (min + 1).to_string()]
         }
         _ => ["true", "false", "1", "2", "a"].map(str::to_owned).into(),
     };
@@ -560,8 +560,8 @@ fn ignored_setting_causes_one_warning_unless_it_has_default_value() {
         }
         let value = non_default_value(setting).expect(setting.name);
         let (_, warnings) = expect_valid(&format!("{}={value}", setting.name));
-        let about: Vec<_> = warnings.iter().map(|it| it.key.as_str()).collect();
-        assert_eq!(about, [setting.name], "{value}");
+        let keys: Vec<_> = warnings.iter().map(|it| it.key.as_str()).collect();
+        assert_eq!(keys, [setting.name], "{value}");
         let defaults = [setting.default, setting.kafka_default];
         for default in defaults.into_iter().flatten() {
             let (_, warnings) = expect_valid(&format!("{}={default}", setting.name));
@@ -571,9 +571,3 @@ fn ignored_setting_causes_one_warning_unless_it_has_default_value() {
     }
     assert!(tried > 150, "{tried}");
 }
-// RENAME all why error
-// RENAME all refused error
-// RENAME all said messages
-// RENAME all about keys
-// RENAME all least min
-// RENAME all of metrics_listener

@@ -6,7 +6,7 @@ use authentication::{NameRules, Secret};
 
 use crate::error::{ConfigError, Warning};
 use crate::jvm::{DEFAULT_TRUST_STORE, DEFAULT_TRUST_STORE_PASSWORD};
-use crate::of_listener::ListenerReader;
+use crate::listener_reader::ListenerReader;
 use crate::read::SettingsReader;
 use crate::setting::list;
 use crate::table::broker_setting;
@@ -30,8 +30,7 @@ pub enum KeySource {
     /// `ssl.keystore.location`.
     File(PathBuf),
     /// `ssl.keystore.key` and `ssl.keystore.certificate.chain`, as PEM.
-    // RENAME Texts Pem
-    Texts {
+    Pem {
         key: Secret,
         /// The certificate chain of the key.
         chain: String,
@@ -119,53 +118,56 @@ pub(crate) fn read_listener(
     uses: TlsUses,
     errors: &mut Vec<ConfigError>,
 ) -> Option<TlsConfig> {
-    let own = ListenerReader::new(read, name);
-    let before = errors.len();
-    check_values(&own, errors);
-    let keys = keys(&own, errors);
-    if uses.accepts && keys.is_none() && errors.len() == before {
+    let listener = ListenerReader::new(read, name);
+    let error_count = errors.len();
+    check_values(&listener, errors);
+    let keys = read_key_source(&listener, errors);
+    if uses.accepts && keys.is_none() && errors.len() == error_count {
         let reason = format!("Listener {name} needs a private key and a certificate");
         errors.push(ConfigError::new(KEY_STORE, None, reason).remedy(format!(
             "Set {KEY_STORE} to a PKCS12, JKS or PEM file, and ssl.keystore.password if it is \
              encrypted"
         )));
     }
-    let (trust, trust_store_password) = trust(&own, errors);
-    let client_auth = match client_auth(&own, uses) {
+    let (trust, trust_store_password) = read_trust_source(&listener, errors);
+    let client_auth = match client_auth(&listener, uses) {
         configured if trust.is_some() || !uses.accepts => configured,
-        configured => without_trust_store(&own, name, configured, errors),
+        configured => client_auth_without_trust_store(&listener, name, configured, errors),
     };
-    let versions = own.text(VERSIONS).unwrap_or("TLSv1.2,TLSv1.3");
+    let versions = listener.text(VERSIONS).unwrap_or("TLSv1.2,TLSv1.3");
     let allows = |version: &str| list(versions).any(|it| it == version);
     let (allows_1_2, allows_1_3) = (allows("TLSv1.2"), allows("TLSv1.3"));
     if !allows_1_2 && !allows_1_3 {
         let reason = "Only TLSv1.2 and TLSv1.3 are supported";
         errors.push(
-            ConfigError::new(&own.effective_key(VERSIONS), Some(versions), reason)
+            ConfigError::new(&listener.effective_key(VERSIONS), Some(versions), reason)
                 .remedy(format!("Set {VERSIONS}=TLSv1.2,TLSv1.3")),
         );
     }
-    let names = NameRules::parse(own.text(NAME_RULES).unwrap_or_default());
-    let names = names.unwrap_or_else(|why| {
-        let error = ConfigError::new(&own.effective_key(NAME_RULES), None, why.to_string());
+    let names = NameRules::parse(listener.text(NAME_RULES).unwrap_or_default());
+    let names = names.unwrap_or_else(|cause| {
+        let error = ConfigError::new(&listener.effective_key(NAME_RULES), None, cause.to_string());
         errors.push(error);
         NameRules::default()
     });
-    let cipher_suites = own.text("ssl.cipher.suites").unwrap_or_default();
+    let cipher_suites = listener.text("ssl.cipher.suites").unwrap_or_default();
     // Empty disables verification, whereas unset enables it.
-    let algorithm = own.raw("ssl.endpoint.identification.algorithm");
+    let algorithm = listener.raw("ssl.endpoint.identification.algorithm");
     let is_true = |key| {
-        own.text(key)
+        listener
+            .text(key)
             .is_some_and(|it| it.eq_ignore_ascii_case("true"))
     };
     let config = TlsConfig {
         uses,
         keys,
-        key_store_password: own.secret("ssl.keystore.password"),
-        key_password: own.secret("ssl.key.password"),
+        key_store_password: listener.secret("ssl.keystore.password"),
+        key_password: listener.secret("ssl.key.password"),
         trust,
         trust_store_password,
-        crl_location: own.text("highwater.ssl.crl.location").map(PathBuf::from),
+        crl_location: listener
+            .text("highwater.ssl.crl.location")
+            .map(PathBuf::from),
         client_auth,
         allows_1_2,
         allows_1_3,
@@ -177,15 +179,14 @@ pub(crate) fn read_listener(
         },
         names,
     };
-    (errors.len() == before).then_some(config)
+    (errors.len() == error_count).then_some(config)
 }
 
 /// Returns the client authentication mode for a listener without a trust store: disabled if
 /// certificates are optional, and an error if they are required. The system CAs must never
 /// authenticate clients.
-// RENAME without_trust_store client_auth_without_trust_store
-fn without_trust_store(
-    own: &ListenerReader<'_, '_, '_>,
+fn client_auth_without_trust_store(
+    listener: &ListenerReader<'_, '_, '_>,
     name: &str,
     configured: ClientAuth,
     errors: &mut Vec<ConfigError>,
@@ -194,7 +195,7 @@ fn without_trust_store(
         return ClientAuth::None;
     }
     let reason = format!("Listener {name} requires client certificates, but has no trust store");
-    errors.push(ConfigError::new(TRUST_STORE, None, reason).remedy(trust_store_remedy(own)));
+    errors.push(ConfigError::new(TRUST_STORE, None, reason).remedy(trust_store_remedy(listener)));
     configured
 }
 
@@ -204,48 +205,51 @@ pub(crate) fn warning(
     name: &str,
     config: &TlsConfig,
 ) -> Option<Warning> {
-    let own = ListenerReader::new(read, name);
-    (client_auth(&own, config.uses) != config.client_auth).then(|| Warning {
-        key: own.effective_key(CLIENT_AUTH),
+    let listener = ListenerReader::new(read, name);
+    (client_auth(&listener, config.uses) != config.client_auth).then(|| Warning {
+        key: listener.effective_key(CLIENT_AUTH),
         effect: format!(
             "is ignored on listener {name}, which has no trust store: client certificates are not \
              requested. {}",
-            trust_store_remedy(&own)
+            trust_store_remedy(&listener)
         ),
     })
 }
 
-fn trust_store_remedy(own: &ListenerReader<'_, '_, '_>) -> String {
+fn trust_store_remedy(listener: &ListenerReader<'_, '_, '_>) -> String {
     format!(
         "Set {TRUST_STORE} or {}{TRUST_STORE} to a file with the CAs of the clients",
-        own.prefix
+        listener.prefix
     )
 }
 
-fn check_values(own: &ListenerReader<'_, '_, '_>, errors: &mut Vec<ConfigError>) {
+fn check_values(listener: &ListenerReader<'_, '_, '_>, errors: &mut Vec<ConfigError>) {
     // Unprefixed values were validated when the file was read, but per-listener values were not.
-    for (key, value) in own.static_values() {
-        let setting = key.strip_prefix(&own.prefix).and_then(broker_setting);
+    for (key, value) in listener.static_values() {
+        let setting = key.strip_prefix(&listener.prefix).and_then(broker_setting);
         if let Some(Err(error)) = setting.map(|setting| setting.validate(value)) {
             errors.push(ConfigError::new(key, None, error.reason));
         }
     }
     for key in [KEY_STORE_TYPE, TRUST_STORE_TYPE] {
-        let named = own.text(key).unwrap_or("JKS");
-        if !TYPES.iter().any(|known| known.eq_ignore_ascii_case(named)) {
+        let store_type = listener.text(key).unwrap_or("JKS");
+        if !TYPES
+            .iter()
+            .any(|supported| supported.eq_ignore_ascii_case(store_type))
+        {
             let reason = format!("Only {} are supported", TYPES.join(", "));
             errors.push(
-                ConfigError::new(&own.effective_key(key), Some(named), reason)
+                ConfigError::new(&listener.effective_key(key), Some(store_type), reason)
                     .remedy("Convert the store with keytool -importkeystore -deststoretype PKCS12"),
             );
         }
     }
 }
 
-fn client_auth(own: &ListenerReader<'_, '_, '_>, uses: TlsUses) -> ClientAuth {
+fn client_auth(listener: &ListenerReader<'_, '_, '_>, uses: TlsUses) -> ClientAuth {
     let set = match uses.has_sasl {
-        true => own.prefixed_value(CLIENT_AUTH),
-        false => own.text(CLIENT_AUTH),
+        true => listener.prefixed_value(CLIENT_AUTH),
+        false => listener.text(CLIENT_AUTH),
     };
     match set {
         None | Some("none") => ClientAuth::None,
@@ -255,18 +259,24 @@ fn client_auth(own: &ListenerReader<'_, '_, '_>, uses: TlsUses) -> ClientAuth {
     }
 }
 
-// RENAME keys read_key_source
-fn keys(own: &ListenerReader<'_, '_, '_>, errors: &mut Vec<ConfigError>) -> Option<KeySource> {
-    match (own.text(KEY_STORE), own.text(KEY), own.text(CHAIN)) {
+fn read_key_source(
+    listener: &ListenerReader<'_, '_, '_>,
+    errors: &mut Vec<ConfigError>,
+) -> Option<KeySource> {
+    match (
+        listener.text(KEY_STORE),
+        listener.text(KEY),
+        listener.text(CHAIN),
+    ) {
         (Some(path), None, None) => Some(KeySource::File(path.into())),
-        (None, Some(key), Some(chain)) => Some(KeySource::Texts {
+        (None, Some(key), Some(chain)) => Some(KeySource::Pem {
             key: Secret(key.to_owned()),
             chain: chain.to_owned(),
         }),
         (None, None, None) => None,
         (Some(_), ..) => {
-            let text = own.text(KEY).map_or(CHAIN, |_| KEY);
-            errors.push(conflict(own, KEY_STORE, text));
+            let text = listener.text(KEY).map_or(CHAIN, |_| KEY);
+            errors.push(conflict_error(listener, KEY_STORE, text));
             None
         }
         (None, ..) => {
@@ -279,22 +289,22 @@ fn keys(own: &ListenerReader<'_, '_, '_>, errors: &mut Vec<ConfigError>) -> Opti
 }
 
 /// Returns the trust store and its password.
-// RENAME trust read_trust_source
-fn trust(
-    own: &ListenerReader<'_, '_, '_>,
+fn read_trust_source(
+    listener: &ListenerReader<'_, '_, '_>,
     errors: &mut Vec<ConfigError>,
 ) -> (Option<TrustSource>, Option<Secret>) {
-    let password = own.secret("ssl.truststore.password");
+    let password = listener.secret("ssl.truststore.password");
     let file = |path: &str| Some(TrustSource::File(path.into()));
-    match (own.text(TRUST_STORE), own.text(TRUSTED)) {
+    match (listener.text(TRUST_STORE), listener.text(TRUSTED)) {
         (Some(path), text) => {
-            errors.extend(text.map(|_| conflict(own, TRUST_STORE, TRUSTED)));
+            errors.extend(text.map(|_| conflict_error(listener, TRUST_STORE, TRUSTED)));
             (file(path), password)
         }
         (None, Some(text)) => (Some(TrustSource::Text(text.to_owned())), password),
         (None, None) => {
             let default = |key| {
-                own.static_values()
+                listener
+                    .static_values()
                     .get(key)
                     .filter(|value| !value.is_empty())
             };
@@ -307,9 +317,15 @@ fn trust(
     }
 }
 
-// RENAME conflict conflict_error
-fn conflict(own: &ListenerReader<'_, '_, '_>, location: &str, text: &str) -> ConfigError {
-    let (location, text) = (own.effective_key(location), own.effective_key(text));
+fn conflict_error(
+    listener: &ListenerReader<'_, '_, '_>,
+    location: &str,
+    text: &str,
+) -> ConfigError {
+    let (location, text) = (
+        listener.effective_key(location),
+        listener.effective_key(text),
+    );
     let reason = format!("{location} and {text} must not both be set");
     ConfigError::new(&location, None, reason).remedy("Remove one of them")
 }
@@ -414,10 +430,10 @@ mod tests {
     #[test]
     fn tls_settings_apply_from_file_and_dynamically() {
         for (key, value, file) in SETTINGS {
-            let before = check(file).expect(key);
-            let changed = with_security(&before, &[(key, value)]).expect(key);
+            let error_count = check(file).expect(key);
+            let changed = with_security(&error_count, &[(key, value)]).expect(key);
             let in_file = check(&format!("{file}\n{key}={value}")).expect(key);
-            assert_ne!(tls_of(&before), tls_of(&changed), "{key}");
+            assert_ne!(tls_of(&error_count), tls_of(&changed), "{key}");
             assert_eq!(tls_of(&in_file), tls_of(&changed), "{key}");
         }
     }
@@ -526,13 +542,7 @@ mod tests {
     fn debug_output_hides_passwords() {
         let file =
             "ssl.keystore.location=a\nssl.keystore.password=hunter2\nssl.key.password=hunter2";
-        let shown = format!("{:?}", tls_of(&check(file).expect("accepted")));
-        assert!(!shown.contains("hunter2"), "{shown}");
+        let output = format!("{:?}", tls_of(&check(file).expect("accepted")));
+        assert!(!output.contains("hunter2"), "{output}");
     }
 }
-// RENAME all own listener
-// RENAME all why cause
-// RENAME all before error_count
-// RENAME all named store_type
-// RENAME all known supported
-// RENAME all shown output

@@ -7,7 +7,7 @@ use authentication::TokenRules;
 
 use crate::authorization_server::{AuthorizationServer, OauthReader};
 use crate::error::ConfigError;
-use crate::of_listener::ListenerReader;
+use crate::listener_reader::ListenerReader;
 use crate::setting::list;
 
 const JWKS_URL: &str = "sasl.oauthbearer.jwks.endpoint.url";
@@ -52,41 +52,38 @@ pub struct TokenConfig {
 
 /// Reads the token settings of a listener. Returns `None` if they are invalid.
 pub(crate) fn read_listener(
-    own: &ListenerReader<'_, '_, '_>,
+    listener: &ListenerReader<'_, '_, '_>,
     errors: &mut Vec<ConfigError>,
 ) -> Option<TokenConfig> {
-    let reading = OauthReader(own);
-    let before = errors.len();
-    let keys = reading.keys(errors);
-    let audiences: Vec<String> = reading
+    let reader = OauthReader(listener);
+    let error_count = errors.len();
+    let keys = reader.keys(errors);
+    let audiences: Vec<String> = reader
         .text(AUDIENCE)
         .map(|text| list(text).map(str::to_owned).collect())
         .unwrap_or_default();
-    let issuer = reading.text(ISSUER).map(str::to_owned);
-    reading.require_unless_opted_out(AUDIENCE, audiences.is_empty(), ANY_AUDIENCE, errors);
-    reading.require_unless_opted_out(ISSUER, issuer.is_none(), ANY_ISSUER, errors);
-    let skew = reading.text(CLOCK_SKEW).unwrap_or("30");
+    let issuer = reader.text(ISSUER).map(str::to_owned);
+    reader.require_unless_opted_out(AUDIENCE, audiences.is_empty(), ANY_AUDIENCE, errors);
+    reader.require_unless_opted_out(ISSUER, issuer.is_none(), ANY_ISSUER, errors);
+    let skew = reader.text(CLOCK_SKEW).unwrap_or("30");
     let skew = skew.parse().map(Duration::from_secs);
     if skew.is_err() {
-        let (key, text) = (reading.effective_key(CLOCK_SKEW), reading.text(CLOCK_SKEW));
+        let (key, text) = (reader.effective_key(CLOCK_SKEW), reader.text(CLOCK_SKEW));
         errors.push(ConfigError::new(&key, text, "Expected seconds"));
     }
-    if let Some(class) = reading
-        .text(VALIDATOR)
-        .filter(|it| !VALIDATORS.contains(it))
-    {
-        let key = reading.effective_key(VALIDATOR);
+    if let Some(class) = reader.text(VALIDATOR).filter(|it| !VALIDATORS.contains(it)) {
+        let key = reader.effective_key(VALIDATOR);
         let reason = "A Java class cannot decide which tokens are valid";
         let error = ConfigError::new(&key, Some(class), reason);
         errors.push(error.remedy(format!("Remove {key} to log in without it")));
     }
-    (errors.len() == before).then_some(TokenConfig {
+    (errors.len() == error_count).then_some(TokenConfig {
         keys: keys?,
         rules: TokenRules {
             audiences,
             issuer,
             clock_skew: skew.unwrap_or_default(),
-            name_claim: reading.text(SUBJECT_CLAIM).unwrap_or("sub").to_owned(),
+            name_claim: reader.text(SUBJECT_CLAIM).unwrap_or("sub").to_owned(),
         },
     })
 }
@@ -111,7 +108,7 @@ impl OauthReader<'_, '_, '_, '_> {
             "sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms",
         ];
         Some(SigningKeys::Endpoint(KeysEndpoint {
-            server: self.server((JWKS_URL, url), backoff, errors)?,
+            server: self.read_server((JWKS_URL, url), backoff, errors)?,
             refresh: self.duration(REFRESH).unwrap_or_default(),
         }))
     }
@@ -122,20 +119,16 @@ impl OauthReader<'_, '_, '_, '_> {
         &self,
         key: &str,
         is_missing: bool,
-        any: &str,
+        opt_out_key: &str,
         errors: &mut Vec<ConfigError>,
     ) {
         let allows_any = self
-            .text(any)
+            .text(opt_out_key)
             .is_some_and(|it| it.eq_ignore_ascii_case("true"));
         if is_missing && !allows_any {
             let reason = format!("{key} is missing: a token for something else would be accepted");
             let error = ConfigError::new(key, None, reason);
-            errors.push(error.remedy(format!("Set it, or set {any} to true")));
+            errors.push(error.remedy(format!("Set it, or set {opt_out_key} to true")));
         }
     }
 }
-// RENAME all own listener
-// RENAME all reading reader
-// RENAME all before error_count
-// RENAME all any opt_out_key

@@ -106,47 +106,47 @@ impl TopicConfig {
         dynamic: impl Fn(&str) -> Option<&'a str>,
         broker: &'a BrokerConfig,
     ) -> Self {
-        let levels = TopicSources {
+        let sources = TopicSources {
             topic: &topic,
             dynamic: &dynamic,
             broker,
         };
-        let policy = levels.text("cleanup.policy");
+        let policy = sources.text("cleanup.policy");
         let has = |word| list(&policy).any(|entry| entry == word);
-        let retention_bytes = levels.long("retention.bytes");
-        let retention_ms = levels.long("retention.ms");
+        let retention_bytes = sources.long("retention.bytes");
+        let retention_ms = sources.long("retention.ms");
         let internal = topic("internal.segment.bytes").and_then(|text| text.trim().parse().ok());
         Self {
             cleanup_policy: CleanupPolicy {
                 delete: has("delete"),
                 compact: has("compact"),
             },
-            compression: levels.compression(),
-            file_delete_delay_ms: levels.long("file.delete.delay.ms"),
-            flush_messages: levels.long("flush.messages"),
-            flush_ms: levels.long("flush.ms"),
-            index_interval_bytes: levels.size("index.interval.bytes"),
-            max_decompressed_message_bytes: levels.size("max.decompressed.message.bytes"),
-            max_message_bytes: levels.size("max.message.bytes"),
-            message_timestamp_after_max_ms: levels.long("message.timestamp.after.max.ms"),
-            message_timestamp_before_max_ms: levels.long("message.timestamp.before.max.ms"),
-            message_timestamp_type: match levels.text("message.timestamp.type").as_ref() {
+            compression: sources.compression(),
+            file_delete_delay_ms: sources.long("file.delete.delay.ms"),
+            flush_messages: sources.long("flush.messages"),
+            flush_ms: sources.long("flush.ms"),
+            index_interval_bytes: sources.size("index.interval.bytes"),
+            max_decompressed_message_bytes: sources.size("max.decompressed.message.bytes"),
+            max_message_bytes: sources.size("max.message.bytes"),
+            message_timestamp_after_max_ms: sources.long("message.timestamp.after.max.ms"),
+            message_timestamp_before_max_ms: sources.long("message.timestamp.before.max.ms"),
+            message_timestamp_type: match sources.text("message.timestamp.type").as_ref() {
                 "LogAppendTime" => TimestampType::LogAppendTime,
                 _ => TimestampType::CreateTime,
             },
-            min_insync_replicas: levels.size("min.insync.replicas"),
-            preallocate: levels.boolean("preallocate"),
+            min_insync_replicas: sources.size("min.insync.replicas"),
+            preallocate: sources.boolean("preallocate"),
             retention_bytes: u64::try_from(retention_bytes).ok(),
             retention_ms: (retention_ms >= 0).then_some(retention_ms),
-            segment_bytes: internal.unwrap_or_else(|| levels.size("segment.bytes")),
-            segment_index_bytes: levels.size("segment.index.bytes"),
-            segment_jitter_ms: levels.long("segment.jitter.ms"),
-            segment_ms: levels.long("segment.ms"),
-            delete_retention_ms: levels.long("delete.retention.ms"),
-            max_compaction_lag_ms: levels.long("max.compaction.lag.ms"),
-            min_cleanable_dirty_ratio: levels.fraction("min.cleanable.dirty.ratio"),
-            min_compaction_lag_ms: levels.long("min.compaction.lag.ms"),
-            unclean_leader_election_enable: levels.boolean("unclean.leader.election.enable"),
+            segment_bytes: internal.unwrap_or_else(|| sources.size("segment.bytes")),
+            segment_index_bytes: sources.size("segment.index.bytes"),
+            segment_jitter_ms: sources.long("segment.jitter.ms"),
+            segment_ms: sources.long("segment.ms"),
+            delete_retention_ms: sources.long("delete.retention.ms"),
+            max_compaction_lag_ms: sources.long("max.compaction.lag.ms"),
+            min_cleanable_dirty_ratio: sources.fraction("min.cleanable.dirty.ratio"),
+            min_compaction_lag_ms: sources.long("min.compaction.lag.ms"),
+            unclean_leader_election_enable: sources.boolean("unclean.leader.election.enable"),
         }
     }
 }
@@ -161,12 +161,14 @@ pub(crate) struct TopicSources<'l, 'a> {
 impl<'a> TopicSources<'_, 'a> {
     /// Returns the effective value of a topic setting, in that setting's unit.
     pub(crate) fn effective(&self, setting: &Setting) -> Option<Cow<'a, str>> {
-        let own = (self.topic)(setting.name).and_then(|text| setting.nearest_valid(text));
-        let of_broker = || {
+        let topic_override =
+            (self.topic)(setting.name).and_then(|text| setting.nearest_valid(text));
+        let broker_default = || {
             let mut names = setting.synonyms.iter();
             names.find_map(|&(name, factor)| self.broker_value(setting, name, factor))
         };
-        own.or_else(of_broker)
+        topic_override
+            .or_else(broker_default)
             .or_else(|| setting.default.map(Cow::Borrowed))
     }
 
@@ -179,8 +181,8 @@ impl<'a> TopicSources<'_, 'a> {
                 setting.validate(text).is_ok() || setting.raised_minimum(text).is_some()
             })
         };
-        let changed = (self.dynamic)(name).filter(valid);
-        let text = changed.or_else(|| self.broker.static_value(name))?;
+        let dynamic_value = (self.dynamic)(name).filter(valid);
+        let text = dynamic_value.or_else(|| self.broker.static_value(name))?;
         match text.trim().parse::<i64>() {
             Ok(count) if factor != 1 && count >= 0 => {
                 Some(Cow::Owned(count.saturating_mul(factor).to_string()))
@@ -282,10 +284,10 @@ mod tests {
         for config in resolve_static_and_dynamic("", "log.segment.bytes", "102400") {
             assert_eq!(config.segment_bytes, 1_048_576);
         }
-        let own = |key: &str| (key == "segment.bytes").then_some("102400");
+        let topic_override = |key: &str| (key == "segment.bytes").then_some("102400");
         let config = config("log.segment.bytes=2097152");
         assert_eq!(
-            TopicConfig::resolve(own, |_| None, &config).segment_bytes,
+            TopicConfig::resolve(topic_override, |_| None, &config).segment_bytes,
             1_048_576
         );
     }
@@ -298,7 +300,3 @@ mod tests {
         assert_eq!(resolved.retention_ms, Some(5000));
     }
 }
-// RENAME all own topic_override
-// RENAME all of_broker broker_default
-// RENAME all levels sources
-// RENAME all changed dynamic_value

@@ -17,8 +17,7 @@ const CRITICAL_KEYS: [&str; 5] = [
 
 /// Reports an unknown key. This is normally a warning, which names the replacement if Kafka removed
 /// the setting. It is an error if the key looks like a typo of a critical setting that is missing.
-// RENAME report report_unknown_key
-pub(crate) fn report(
+pub(crate) fn report_unknown_key(
     key: &str,
     properties: &Properties,
     warnings: &mut Vec<Warning>,
@@ -27,8 +26,8 @@ pub(crate) fn report(
     if let Some(setting) = listener_setting(key) {
         if key.contains(".gssapi.sasl.") {
             warnings.push(Warning::no_effect(key, "Kerberos is not supported"));
-        } else if let Treatment::Ignored(why) = setting.treatment {
-            warnings.push(Warning::no_effect(key, why));
+        } else if let Treatment::Ignored(explanation) = setting.treatment {
+            warnings.push(Warning::no_effect(key, explanation));
         }
         return;
     }
@@ -36,19 +35,21 @@ pub(crate) fn report(
     if key.starts_with("config.providers.") {
         return;
     }
-    if let Some(why) = removal_reason(key) {
-        return warnings.push(Warning::no_effect(key, why));
+    if let Some(explanation) = removal_reason(key) {
+        return warnings.push(Warning::no_effect(key, explanation));
     }
     let mut names = broker_settings().map(|setting| setting.name);
     match names.find(|name| is_similar(name, key)) {
-        Some(meant) if CRITICAL_KEYS.contains(&meant) && properties.get(meant).is_none() => {
-            let reason = format!("There is no setting {key}, and {meant} is missing");
-            let remedy = format!("Did you mean {meant}?");
+        Some(suggestion)
+            if CRITICAL_KEYS.contains(&suggestion) && properties.get(suggestion).is_none() =>
+        {
+            let reason = format!("There is no setting {key}, and {suggestion} is missing");
+            let remedy = format!("Did you mean {suggestion}?");
             errors.push(ConfigError::new(key, None, reason).remedy(remedy));
         }
-        Some(meant) => {
-            let why = format!("no setting has this name. Did you mean {meant}?");
-            warnings.push(Warning::no_effect(key, &why));
+        Some(suggestion) => {
+            let explanation = format!("no setting has this name. Did you mean {suggestion}?");
+            warnings.push(Warning::no_effect(key, &explanation));
         }
         None => warnings.push(Warning::no_effect(key, "no setting has this name")),
     }
@@ -83,7 +84,7 @@ mod tests {
 
     #[test]
     fn single_typo_is_recognized() {
-        for misspelt in [
+        for misspelled in [
             "log.retention.hour",
             "log.retention.hourss",
             "log.retention.houra",
@@ -91,7 +92,10 @@ mod tests {
             "log_retention-hours",
             "Log.Retention.Hours",
         ] {
-            assert!(is_similar(misspelt, "log.retention.hours"), "{misspelt}");
+            assert!(
+                is_similar(misspelled, "log.retention.hours"),
+                "{misspelled}"
+            );
         }
         for other in ["log.retention.ms", "retention", "", "my.plugin.level"] {
             assert!(!is_similar(other, "log.retention.hours"), "{other}");
@@ -104,22 +108,22 @@ mod tests {
             let properties = Properties::parse(text).expect("well formed");
             BrokerConfig::check(&properties, "box")
         };
-        let warned = check("log.retention.hour=1\nmy.plugin.level=1").warnings;
-        let warned: Vec<String> = warned.iter().map(ToString::to_string).collect();
+        let warnings = check("log.retention.hour=1\nmy.plugin.level=1").warnings;
+        let warnings: Vec<String> = warnings.iter().map(ToString::to_string).collect();
         assert_eq!(
-            warned,
+            warnings,
             [
                 "log.retention.hour has no effect: no setting has this name. Did you mean \
                  log.retention.hours?",
                 "my.plugin.level has no effect: no setting has this name"
             ]
         );
-        for misspelt in [
+        for misspelled in [
             "zookeper.connect=a",
             "controller.quorum.voter=1@a:1",
             "log.dirss=/data",
         ] {
-            let errors = check(misspelt).errors;
+            let errors = check(misspelled).errors;
             assert!(
                 errors.len() == 1 && errors[0].remedy.starts_with("Did you mean"),
                 "{errors:?}"
@@ -128,7 +132,3 @@ mod tests {
         assert_eq!(check("log.dirss=/data\nlog.dirs=/data").errors, []);
     }
 }
-// RENAME all why explanation
-// RENAME all meant suggestion
-// RENAME all warned warnings
-// RENAME all misspelt misspelled

@@ -30,26 +30,25 @@ pub fn corrected_topic_value(key: &str, value: &str) -> Option<String> {
 }
 
 /// Validates all overrides of a topic, individually and in combination. Returns the first error.
-// RENAME local most max_lag
 pub fn validate_topic_all<'a>(
     settings: impl Iterator<Item = (&'a str, &'a str)>,
 ) -> Result<(), ConfigError> {
-    let (mut least, mut most) = (None, None);
+    let (mut min_lag, mut max_lag) = (None, None);
     for (key, value) in settings {
         validate_topic(key, value)?;
         match key {
-            "min.compaction.lag.ms" => least = value.trim().parse::<i64>().ok(),
-            "max.compaction.lag.ms" => most = value.trim().parse::<i64>().ok(),
+            "min.compaction.lag.ms" => min_lag = value.trim().parse::<i64>().ok(),
+            "max.compaction.lag.ms" => max_lag = value.trim().parse::<i64>().ok(),
             _ => {}
         }
     }
-    match (least, most) {
-        (Some(least), Some(most)) if least > most => Err(ConfigError::new(
+    match (min_lag, max_lag) {
+        (Some(min_lag), Some(max_lag)) if min_lag > max_lag => Err(ConfigError::new(
             "min.compaction.lag.ms",
             None,
             format!(
-                "conflict topic config setting min.compaction.lag.ms ({least}) > \
-                 max.compaction.lag.ms ({most})"
+                "conflict topic config setting min.compaction.lag.ms ({min_lag}) > \
+                 max.compaction.lag.ms ({max_lag})"
             ),
         )),
         _ => Ok(()),
@@ -79,7 +78,7 @@ pub fn validate_broker_dynamic(
         return match listener_setting(key) {
             // The change would be stored but never applied.
             Some(setting) if setting.name == "ssl.principal.mapping.rules" => {
-                Err(needs_restart(key))
+                Err(restart_required_error(key))
             }
             Some(setting) => {
                 reject_ignored(setting, key)?;
@@ -90,7 +89,7 @@ pub fn validate_broker_dynamic(
     };
     reject_ignored(setting, key)?;
     match setting.update {
-        UpdateMode::ReadOnly => return Err(needs_restart(key)),
+        UpdateMode::ReadOnly => return Err(restart_required_error(key)),
         UpdateMode::PerBroker if scope == DynamicScope::AllBrokers => {
             let reason = format!("Cannot update these configs at default cluster level: [{key}]");
             return Err(ConfigError::new(key, None, reason).remedy("Set it for each broker"));
@@ -101,16 +100,14 @@ pub fn validate_broker_dynamic(
     reject_unsupported(setting, value)
 }
 
-// RENAME needs_restart restart_required_error
-fn needs_restart(key: &str) -> ConfigError {
+fn restart_required_error(key: &str) -> ConfigError {
     let reason = format!("Cannot update these configs dynamically: [{key}]");
     ConfigError::new(key, None, reason)
         .remedy("Set it in the broker's properties file and restart the broker")
 }
 
 /// Thread pool settings. As in Kafka, one dynamic change may at most double or halve them.
-// RENAME THREADS THREAD_POOL_SETTINGS
-const THREADS: [&str; 10] = [
+const THREAD_POOL_SETTINGS: [&str; 10] = [
     "background.threads",
     "log.cleaner.threads",
     "num.io.threads",
@@ -131,15 +128,15 @@ impl Setting {
         let (Some(from), Some(to)) = (number(current), number(value)) else {
             return Ok(());
         };
-        let may_be = from / 2..=from.saturating_mul(2);
-        if !THREADS.contains(&self.name) || may_be.contains(&to) || from < 1 {
+        let allowed_range = from / 2..=from.saturating_mul(2);
+        if !THREAD_POOL_SETTINGS.contains(&self.name) || allowed_range.contains(&to) || from < 1 {
             return Ok(());
         }
         let reason = format!(
             "A running broker changes its number of threads in steps: from {from} to {} at least \
              and {} at most",
-            may_be.start().max(&1),
-            may_be.end()
+            allowed_range.start().max(&1),
+            allowed_range.end()
         );
         Err(ConfigError::new(self.name, Some(value), reason)
             .remedy("Change it in several steps, or in the properties file and restart the broker"))
@@ -149,8 +146,8 @@ impl Setting {
 /// Rejects a per-broker setting that Highwater ignores, such as an unused security setting.
 fn reject_ignored(setting: &Setting, key: &str) -> Result<(), ConfigError> {
     match (setting.update, setting.treatment) {
-        (UpdateMode::PerBroker, Treatment::Ignored(why)) => {
-            let reason = format!("Cannot set {key}: {why}");
+        (UpdateMode::PerBroker, Treatment::Ignored(explanation)) => {
+            let reason = format!("Cannot set {key}: {explanation}");
             Err(ConfigError::new(key, None, reason))
         }
         _ => Ok(()),
@@ -159,8 +156,8 @@ fn reject_ignored(setting: &Setting, key: &str) -> Result<(), ConfigError> {
 
 fn reject_unsupported(setting: &Setting, value: &str) -> Result<(), ConfigError> {
     match setting.treatment {
-        Treatment::Rejected(why) if !setting.is_default(value) => {
-            Err(ConfigError::new(setting.name, Some(value), why))
+        Treatment::Rejected(explanation) if !setting.is_default(value) => {
+            Err(ConfigError::new(setting.name, Some(value), explanation))
         }
         _ => Ok(()),
     }
@@ -200,12 +197,12 @@ mod tests {
                 UpdateMode::ClusterWide => true,
             }
         };
-        let mut refused = 0;
+        let mut rejected = 0;
         for setting in broker_settings().filter(live) {
             for value in ["", "-5", "-1", "0", "1", "x"] {
                 let mut properties = Properties::default();
                 properties.set(setting.name, value);
-                let of_file = BrokerConfig::from_properties(&properties, "box");
+                let static_result = BrokerConfig::from_properties(&properties, "box");
                 for scope in [DynamicScope::OneBroker, DynamicScope::AllBrokers] {
                     let scope = match setting.update {
                         UpdateMode::PerBroker => DynamicScope::OneBroker,
@@ -214,15 +211,15 @@ mod tests {
                     let live = validate_broker_dynamic(setting.name, value, scope);
                     assert_eq!(
                         live.is_ok(),
-                        of_file.is_ok(),
+                        static_result.is_ok(),
                         "{}={value}: {live:?}",
                         setting.name
                     );
                 }
-                refused += usize::from(of_file.is_err());
+                rejected += usize::from(static_result.is_err());
             }
         }
-        assert!(refused > 50, "{refused}");
+        assert!(rejected > 50, "{rejected}");
         for key in ["log.retention.ms", "log.roll.ms"] {
             assert!(
                 validate_broker_dynamic(key, "0", DynamicScope::AllBrokers).is_err(),
@@ -231,8 +228,3 @@ mod tests {
         }
     }
 }
-// RENAME all why explanation
-// RENAME all least min_lag
-// RENAME all may_be allowed_range
-// RENAME all refused rejected
-// RENAME all of_file static_result

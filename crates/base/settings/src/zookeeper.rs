@@ -13,10 +13,8 @@ const CONNECT: &str = "zookeeper.connect";
 const SET_ACL: &str = "zookeeper.set.acl";
 pub(crate) const USER: &str = "highwater.zookeeper.sasl.username";
 pub(crate) const PASSWORD: &str = "highwater.zookeeper.sasl.password";
-// RENAME GENERATION ID_GENERATION
-const GENERATION: &str = "broker.id.generation.enable";
-// RENAME RESERVED RESERVED_MAX_ID
-const RESERVED: &str = "reserved.broker.max.id";
+const ID_GENERATION: &str = "broker.id.generation.enable";
+const RESERVED_MAX_ID: &str = "reserved.broker.max.id";
 /// The port used if an address has none, as in ZooKeeper's own clients.
 const DEFAULT_PORT: u16 = 2181;
 /// KRaft settings, which cannot be combined with `zookeeper.connect`.
@@ -67,8 +65,10 @@ impl fmt::Debug for ZookeeperLogin {
     }
 }
 
-// RENAME login read_login
-fn login(read: &SettingsReader<'_, '_>, errors: &mut Vec<ConfigError>) -> Option<ZookeeperLogin> {
+fn read_login(
+    read: &SettingsReader<'_, '_>,
+    errors: &mut Vec<ConfigError>,
+) -> Option<ZookeeperLogin> {
     let missing = |key: &str, other: &str| {
         let reason = format!("{key} is missing: {other} is of no use without it");
         ConfigError::new(key, None, reason).remedy(format!("Set {key}, or remove {other}"))
@@ -87,10 +87,13 @@ fn login(read: &SettingsReader<'_, '_>, errors: &mut Vec<ConfigError>) -> Option
     None
 }
 
-// RENAME set_acl read_set_acl
-fn set_acl(read: &SettingsReader<'_, '_>, has_name: bool, errors: &mut Vec<ConfigError>) -> bool {
+fn read_set_acl(
+    read: &SettingsReader<'_, '_>,
+    has_identity: bool,
+    errors: &mut Vec<ConfigError>,
+) -> bool {
     let set = read.boolean(SET_ACL);
-    if set && !has_name {
+    if set && !has_identity {
         let reason = "ZooKeeper has to know who creates a znode before nobody else may change it";
         let error = ConfigError::new(SET_ACL, Some("true"), reason);
         errors.push(error.remedy(format!(
@@ -121,7 +124,7 @@ pub(crate) fn zookeeper(
         Some((addresses, path)) => (addresses, format!("/{path}")),
         None => (connect, String::new()),
     };
-    let refuse = |part: &str, reason: &str| {
+    let reject = |part: &str, reason: &str| {
         ConfigError::new(CONNECT, Some(part), reason)
             .remedy("Write host:port,host:port/path, where the path may be left out")
     };
@@ -135,16 +138,16 @@ pub(crate) fn zookeeper(
         };
         match address.filter(|(host, port)| !host.is_empty() && *port != 0) {
             Some((host, port)) => servers.push((host.to_owned(), port)),
-            None => errors.push(refuse(entry, "Expected host:port")),
+            None => errors.push(reject(entry, "Expected host:port")),
         }
     }
     if servers.is_empty() {
-        errors.push(refuse(connect, "It names no server"));
+        errors.push(reject(connect, "It names no server"));
     }
     let chroot = chroot.trim_end_matches('/').to_owned();
     let is_path = |name: &str| !name.is_empty() && name != "." && name != "..";
     if !chroot.split('/').skip(1).all(is_path) {
-        errors.push(refuse(
+        errors.push(reject(
             &chroot,
             "The path of a tree has names between its slashes",
         ));
@@ -154,11 +157,11 @@ pub(crate) fn zookeeper(
         Some(_) => read.duration("zookeeper.connection.timeout.ms"),
         None => session_timeout,
     };
-    let generates_ids = read.boolean(GENERATION);
-    let reserved_id_max = read.number(RESERVED);
-    let (login, tls) = (login(read, errors), tls(read, errors));
-    let has_name = login.is_some() || tls.as_ref().is_some_and(|tls| tls.identity.is_some());
-    let set_acl = set_acl(read, has_name, errors);
+    let generates_ids = read.boolean(ID_GENERATION);
+    let reserved_id_max = read.number(RESERVED_MAX_ID);
+    let (login, tls) = (read_login(read, errors), tls(read, errors));
+    let has_identity = login.is_some() || tls.as_ref().is_some_and(|tls| tls.identity.is_some());
+    let set_acl = read_set_acl(read, has_identity, errors);
     Some(ZookeeperConfig {
         servers,
         chroot,
@@ -184,8 +187,9 @@ pub(crate) fn generated_id_warning(
     (config.generates_ids && id > max).then(|| Warning {
         key: "broker.id".to_owned(),
         effect: format!(
-            "is above {RESERVED}={max}, where ZooKeeper generates ids: another broker may get \
-             {id}, and does not start then. Raise {RESERVED}, or set {GENERATION}=false"
+            "is above {RESERVED_MAX_ID}={max}, where ZooKeeper generates ids: another broker may \
+             get {id}, and does not start then. Raise {RESERVED_MAX_ID}, or set \
+             {ID_GENERATION}=false"
         ),
     })
 }
@@ -238,5 +242,3 @@ mod tests {
         assert_eq!(keys, ["reserved.broker.max.id"]);
     }
 }
-// RENAME all has_name has_identity
-// RENAME all refuse reject

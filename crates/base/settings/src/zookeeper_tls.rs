@@ -11,8 +11,7 @@ const TRUST: &str = "zookeeper.ssl.truststore.location";
 const TRUST_TYPE: &str = "zookeeper.ssl.truststore.type";
 pub(crate) const IDENTITY: &str = "zookeeper.ssl.keystore.location";
 const IDENTITY_TYPE: &str = "zookeeper.ssl.keystore.type";
-// RENAME HOSTS HOST_VERIFICATION
-const HOSTS: &str = "zookeeper.ssl.endpoint.identification.algorithm";
+const HOST_VERIFICATION: &str = "zookeeper.ssl.endpoint.identification.algorithm";
 const VERSIONS: &str = "zookeeper.ssl.enabled.protocols";
 
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -57,8 +56,8 @@ pub(crate) fn tls(
         identity,
         // Empty disables verification, whereas unset enables it.
         verifies_host: read
-            .set
-            .get(HOSTS)
+            .static_settings
+            .get(HOST_VERIFICATION)
             .is_none_or(|name| !name.trim().is_empty()),
         allows_1_2: allows("TLSv1.2"),
         allows_1_3: allows("TLSv1.3"),
@@ -75,10 +74,10 @@ fn pem_path(
 ) -> Option<PathBuf> {
     let path = read.static_text(location)?;
     let extension = Path::new(path).extension().and_then(|it| it.to_str());
-    let named_so = extension.is_some_and(|it| it.eq_ignore_ascii_case("pem"));
+    let has_pem_extension = extension.is_some_and(|it| it.eq_ignore_ascii_case("pem"));
     let is_pem = match read.static_text(kind) {
         Some(kind) => kind.eq_ignore_ascii_case("PEM"),
-        None => named_so,
+        None => has_pem_extension,
     };
     if is_pem {
         return Some(path.into());
@@ -97,4 +96,3 @@ fn pem_path(
     )));
     None
 }
-// RENAME all named_so has_pem_extension

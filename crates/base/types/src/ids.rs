@@ -96,13 +96,13 @@ impl fmt::Display for Uuid {
         let mut text = [0_u8; 22];
         // 22 base64 digits hold 132 bits, so the last digit has the two lowest bits, shifted left
         // by four.
-        for (place, digit) in text.iter_mut().rev().enumerate() {
-            let bits = if place == 0 {
+        for (index, digit) in text.iter_mut().rev().enumerate() {
+            let bits = if index == 0 {
                 (value & 0x3) << 4
             } else {
                 value & 0x3f
             };
-            value >>= if place == 0 { 2 } else { 6 };
+            value >>= if index == 0 { 2 } else { 6 };
             *digit = BASE64_URL[usize::try_from(bits).unwrap_or(0)];
         }
         f.write_str(std::str::from_utf8(&text).unwrap_or_default())
@@ -126,13 +126,13 @@ impl FromStr for Uuid {
             return Err(error());
         }
         let mut value = 0_u128;
-        for (place, digit) in text.bytes().enumerate() {
+        for (index, digit) in text.bytes().enumerate() {
             let bits = BASE64_URL
                 .iter()
-                .position(|&known| known == digit)
+                .position(|&symbol| symbol == digit)
                 .ok_or_else(error)?;
             let bits = u128::try_from(bits).map_err(|_| error())?;
-            value = if place == 21 {
+            value = if index == 21 {
                 value << 2 | bits >> 4
             } else {
                 value << 6 | bits
@@ -167,7 +167,8 @@ impl TopicName {
     /// Fails if it is empty, `.` or `..`, is longer than [`TopicName::LENGTH_MAX`], or contains
     /// characters other than ASCII letters, digits, `.`, `_` and `-`.
     pub fn new(name: &str) -> Result<Self, TopicNameError> {
-        let error = |why: String| Err(TopicNameError(format!("Topic name is invalid: {why}")));
+        let error =
+            |reason: String| Err(TopicNameError(format!("Topic name is invalid: {reason}")));
         if name.is_empty() {
             return error("the empty string is not allowed".into());
         }
@@ -267,6 +268,3 @@ mod tests {
         }
     }
 }
-// RENAME all place index
-// RENAME all why reason
-// RENAME all known symbol

@@ -115,8 +115,7 @@ impl fmt::Debug for Broker {
     }
 }
 
-// RENAME new_incarnation new_incarnation_id
-fn new_incarnation(entropy: &dyn Entropy) -> IncarnationId {
+fn new_incarnation_id(entropy: &dyn Entropy) -> IncarnationId {
     let mut bytes = [0; 16];
     entropy.fill(&mut bytes);
     IncarnationId::from_u128(u128::from_be_bytes(bytes) | 1 << 100)
@@ -135,7 +134,7 @@ fn new_shared(parts: &BrokerParts) -> Shared {
         image: Swap::from_pointee(Image::empty()),
         controllers: Controllers::new(&parts.config, parts.voters.clone()),
         deadlines: Deadlines::default(),
-        counters: Counters::new(versions::served().map(|served| served.api)),
+        counters: Counters::new(versions::supported_versions().map(|served| served.api)),
     }
 }
 
@@ -144,17 +143,17 @@ impl Broker {
     /// metadata. Fails if no log directory is usable.
     pub fn new(parts: BrokerParts) -> Result<Self, StartError> {
         if parts.directories.is_empty() {
-            let why =
+            let reason =
                 "no log directory is usable: set log.dirs to at least one that can be written";
-            return Err(StartError(why.into()));
+            return Err(StartError(reason.into()));
         }
         let shared = Arc::new(new_shared(&parts));
         let (config, directories) = (parts.config, parts.directories);
         for directory in &directories {
             directory.set_reserve(config.log.disk_reserve_bytes);
         }
-        let incarnation = new_incarnation(&*parts.entropy);
-        let run = Registration::new(incarnation, &config, parts.endpoints, &directories);
+        let incarnation = new_incarnation_id(&*parts.entropy);
+        let registration = Registration::new(incarnation, &config, parts.endpoints, &directories);
         let controller_epoch = directories
             .iter()
             .map(LogDirectory::controller_epoch)
@@ -187,7 +186,7 @@ impl Broker {
         Ok(Self {
             background: Background::new(),
             startup_gate: StartupGate::default(),
-            lifecycle: Lifecycle::new(&shared, &replicas, &metadata_log, &calls, run),
+            lifecycle: Lifecycle::new(&shared, &replicas, &metadata_log, &calls, registration),
             listener_settings: ListenerSettingsUpdater::new(&shared, &security, &calls),
             forwarding: Arc::new(Forwarding::new(&shared, &metadata_log, &calls)),
             discovery: Discovery::new(&shared, &replicas, &calls),
@@ -212,40 +211,40 @@ impl Broker {
     /// not hold a lock.
     pub(crate) fn run_effects(&self, cx: &mut Context<'_>) {
         while !cx.effects.is_empty() {
-            let round = std::mem::take(&mut cx.effects);
-            for (waiter, partition, outcome, until) in round.completed_waits {
-                self.on_settled(cx, waiter, &partition, outcome, until);
+            let effects = std::mem::take(&mut cx.effects);
+            for (waiter, partition, outcome, end_offset) in effects.completed_waits {
+                self.on_wait_completed(cx, waiter, &partition, outcome, end_offset);
             }
-            for session in round.woken_sessions {
+            for session in effects.woken_sessions {
                 self.fetches.resume(cx, &session);
             }
-            for (partition, proposal) in round.proposals {
+            for (partition, proposal) in effects.proposals {
                 self.replicas.propose_isr(cx, &partition, &proposal);
             }
-            for (partition, flush, durability) in round.flushes {
-                let work = DiskJob::Flush(partition, flush.up_to, durability);
-                self.replicas.begin_disk_job(cx, work, flush.files);
+            for (partition, flush, durability) in effects.flushes {
+                let disk_job = DiskJob::Flush(partition, flush.up_to, durability);
+                self.replicas.begin_disk_job(cx, disk_job, flush.files);
             }
-            for partition in round.corrupt_replicas {
+            for partition in effects.corrupt_replicas {
                 self.background.defer(cx, move |broker, cx| {
                     broker.replicas.on_corruption(cx, &partition);
                 });
             }
-            for loss in round.losses {
+            for loss in effects.losses {
                 self.replicas.report_loss(loss);
             }
-            for (directory, why) in round.failed_directories {
-                if let Some(closed) = self.replicas.fail_directory(cx, directory, &why) {
+            for (directory, reason) in effects.failed_directories {
+                if let Some(closed) = self.replicas.fail_directory(cx, directory, &reason) {
                     for partition in closed {
                         self.coordinators.resign(cx, &partition);
                     }
                     self.lifecycle.report_failed_directory(self, cx);
                 }
             }
-            if round.coordinators_have_work {
+            if effects.coordinators_have_work {
                 self.markers.send(cx);
             }
-            if round.leader_is_back {
+            if effects.leader_became_reachable {
                 leader_queries::recheck(&self.discovery, cx);
             }
         }
@@ -253,33 +252,39 @@ impl Broker {
 
     /// Reports the outcome of an append or deletion to the request or coordinator that is waiting
     /// for it.
-    // RENAME on_settled on_wait_completed
-    fn on_settled(
+    fn on_wait_completed(
         &self,
         cx: &mut Context<'_>,
         waiter: Waiter,
         partition: &Arc<HostedPartition>,
         outcome: AckOutcome,
-        until: Offset,
+        end_offset: Offset,
     ) {
         match waiter {
             Waiter::Produce(pending, slot) => {
-                produce::settle(&self.shared, &pending, slot, partition, outcome, cx.out);
+                produce::complete_partition(
+                    &self.shared,
+                    &pending,
+                    slot,
+                    partition,
+                    outcome,
+                    cx.out,
+                );
             }
             Waiter::Delete(pending, slot) => {
-                delete_records::settle(&pending, slot, partition, outcome, cx.out);
+                delete_records::complete_partition(&pending, slot, partition, outcome, cx.out);
             }
             Waiter::Markers(pending, slot) => {
-                write_txn_markers::settle(&pending, slot, partition, outcome, cx.out);
+                write_txn_markers::complete_marker(&pending, slot, partition, outcome, cx.out);
             }
             Waiter::Coordinator => self
                 .coordinators
-                .on_append_settled(cx, partition, outcome, until),
+                .on_append_settled(cx, partition, outcome, end_offset),
         }
     }
 
-    fn on_deadline(&self, cx: &mut Context<'_>, due: TimerEvent) {
-        match due {
+    fn on_deadline(&self, cx: &mut Context<'_>, event: TimerEvent) {
+        match event {
             TimerEvent::Fetch(session, serial) => self.fetches.expire(cx, &session, serial),
             TimerEvent::WatermarkUpdate(session) => {
                 self.fetches.send_watermark_update(cx, &session)
@@ -303,17 +308,17 @@ impl Broker {
                 self.replicas.send_directory_assignments(cx)
             }
             TimerEvent::Task(Task::Lag) => {
-                self.replicas.review_contact(cx);
-                self.replicas.review_isrs(cx);
+                self.replicas.check_peer_contact(cx);
+                self.replicas.check_isrs(cx);
                 if self.replicas.check_for_hangs() {
                     self.lifecycle.heartbeat_now(self, cx);
                 }
                 self.background.defer(cx, |broker, cx| {
-                    broker.replicas.review_disks(cx);
-                    broker.replicas.review_space(cx);
-                    broker.replicas.review_file_descriptors(cx);
+                    broker.replicas.check_slow_disks(cx);
+                    broker.replicas.check_disk_space(cx);
+                    broker.replicas.check_file_descriptors(cx);
                     let closed = broker.security.closed_listeners();
-                    broker.replicas.review_listeners(cx, !closed.is_empty());
+                    broker.replicas.check_listeners(cx, !closed.is_empty());
                     broker.replicas.send_directory_assignments(cx);
                 });
             }
@@ -363,9 +368,8 @@ impl Broker {
     }
 
     /// Returns whether the connection uses the inter-broker listener of this or any other broker.
-    // RENAME is_for_brokers is_inter_broker_connection
-    pub fn is_for_brokers(&self, from: &ConnectionInfo) -> bool {
-        access::is_for_brokers(&self.shared, from)
+    pub fn is_inter_broker_connection(&self, from: &ConnectionInfo) -> bool {
+        access::is_inter_broker_connection(&self.shared, from)
     }
 
     /// Sends further controller requests to `active`. This node's own controller calls it as soon
@@ -400,13 +404,13 @@ impl Broker {
 }
 
 /// Handles an expired deadline.
-pub(crate) fn fire_deadline(broker: &Broker, cx: &mut Context<'_>, due: TimerEvent) {
-    if due.is_background() {
+pub(crate) fn fire_deadline(broker: &Broker, cx: &mut Context<'_>, event: TimerEvent) {
+    if event.is_background() {
         broker
             .background
-            .defer(cx, |broker, cx| broker.on_deadline(cx, due));
+            .defer(cx, |broker, cx| broker.on_deadline(cx, event));
     } else {
-        broker.on_deadline(cx, due);
+        broker.on_deadline(cx, event);
     }
 }
 
@@ -425,7 +429,7 @@ fn complete_call(
         };
         ($part:ident, |$broker:ident| $receiver:expr) => {
             if let Some((lane, then)) = broker.$part.calls.take(call) {
-                return route(lane, broker, cx, |$broker, cx| {
+                return run_response_handler(lane, broker, cx, |$broker, cx| {
                     then($receiver, cx, response)
                 });
             }
@@ -445,8 +449,7 @@ fn complete_call(
 }
 
 /// Runs a response handler directly, or on the background thread if it opens or repairs logs.
-// RENAME route run_response_handler
-fn route(
+fn run_response_handler(
     lane: Lane,
     broker: &Broker,
     cx: &mut Context<'_>,
@@ -462,12 +465,12 @@ fn route(
 /// Handles the result of a flush or another disk job.
 fn complete_job(broker: &Broker, cx: &mut Context<'_>, job: JobId, result: io::Result<()>) {
     match broker.replicas.take_disk_job(cx.now.instant, job) {
-        Some(work) if work.completes_in_background(&result) => {
+        Some(disk_job) if disk_job.completes_in_background(&result) => {
             broker.background.run(broker, cx, |broker, cx| {
-                broker.replicas.on_disk_job_done(cx, work, result);
+                broker.replicas.on_disk_job_done(cx, disk_job, result);
             });
         }
-        Some(work) => broker.replicas.on_disk_job_done(cx, work, result),
+        Some(disk_job) => broker.replicas.on_disk_job_done(cx, disk_job, result),
         None => broker.replicas.run_offloaded(cx, job),
     }
 }
@@ -530,10 +533,10 @@ impl Node for Broker {
             Event::JobCompleted(background::HANDOVER, _) => self.background.resume(self, &mut cx),
             Event::JobCompleted(job, result) => complete_job(self, &mut cx, job, result),
             Event::Disconnected(connection) => {
-                self.startup_gate.forget(connection);
-                self.forwarding.forget(connection);
-                self.discovery.forget(connection);
-                self.producer_ids.forget(connection);
+                self.startup_gate.remove_connection(connection);
+                self.forwarding.remove_connection(connection);
+                self.discovery.remove_connection(connection);
+                self.producer_ids.remove_connection(connection);
                 self.fetches.end_follower_sessions(connection);
             }
             // Only the controller uses ZooKeeper.
@@ -545,17 +548,11 @@ impl Node for Broker {
 
     fn tick(&self, now: Now, out: &mut Vec<Output>) {
         let mut cx = Context::new(now, out);
-        self.lifecycle.begin_once(self, &mut cx);
-        for due in self.shared.deadlines.take_due(now.instant) {
-            fire_deadline(self, &mut cx, due);
+        self.lifecycle.start_once(self, &mut cx);
+        for event in self.shared.deadlines.take_due(now.instant) {
+            fire_deadline(self, &mut cx, event);
         }
         self.run_effects(&mut cx);
         self.shared.deadlines.request_wakeup(out);
     }
 }
-// RENAME all why reason
-// RENAME all run registration
-// RENAME all round effects
-// RENAME all until end_offset
-// RENAME all due event
-// RENAME all work disk_job

@@ -61,11 +61,12 @@ fn apply(broker: &Broker, cx: &mut Context<'_>, image: Image, delta: &Delta) {
     }
     broker.replicas.losses.note_elections(delta);
     let full_delta;
-    let acting = broker
-        .metadata_log
-        .update_catch_up(broker.lifecycle.incarnation(), &image, delta);
-    let is_first = matches!(acting, CatchUp::JustCompleted(_));
-    let delta = match acting {
+    let catch_up =
+        broker
+            .metadata_log
+            .update_catch_up(broker.lifecycle.incarnation(), &image, delta);
+    let just_caught_up = matches!(catch_up, CatchUp::JustCompleted(_));
+    let delta = match catch_up {
         CatchUp::InProgress => return,
         CatchUp::Completed => delta,
         CatchUp::JustCompleted(removed) => {
@@ -80,7 +81,7 @@ fn apply(broker: &Broker, cx: &mut Context<'_>, image: Image, delta: &Delta) {
         }
     };
     broker.replicas.apply(cx, &image, delta);
-    if is_first {
+    if just_caught_up {
         broker.replicas.forget_expected_ends();
     }
     let partitions = &broker.replicas.partitions;
@@ -89,11 +90,15 @@ fn apply(broker: &Broker, cx: &mut Context<'_>, image: Image, delta: &Delta) {
     topic_creation::apply(&broker.discovery, cx, delta);
     broker.replicas.send_directory_assignments(cx);
     leader_queries::respond_to_ready(&broker.discovery, cx);
-    let is_transferring = |id| {
+    let is_in_controlled_shutdown = |id| {
         let broker = image.broker(id);
         broker.is_some_and(|broker| broker.in_controlled_shutdown && !broker.fenced)
     };
-    if delta.brokers.keys().any(|id| is_transferring(*id)) {
+    if delta
+        .brokers
+        .keys()
+        .any(|id| is_in_controlled_shutdown(*id))
+    {
         // A broker in controlled shutdown waits until all others know the new leaders. The
         // heartbeat reports this broker's metadata offset.
         broker.lifecycle.heartbeat_now(broker, cx);
@@ -102,8 +107,5 @@ fn apply(broker: &Broker, cx: &mut Context<'_>, image: Image, delta: &Delta) {
     if affects_elections && broker.replicas.log_reports.is_any_wanted(&image) {
         broker.lifecycle.heartbeat_now(broker, cx);
     }
-    broker.forwarding.release(cx);
+    broker.forwarding.send_ready_responses(cx);
 }
-// RENAME all acting catch_up
-// RENAME all is_first just_caught_up
-// RENAME all is_transferring is_in_controlled_shutdown

@@ -14,7 +14,7 @@ impl Broker {
         let image = self.shared.image.load();
         let partitions = self.replicas.partitions.all();
         self.replicas.expose(text, &partitions, &image);
-        text.value(&metric::BROKER_STATE, state_number(self, &image));
+        text.value(&metric::BROKER_STATE, broker_state_code(self, &image));
         text.value(&metric::BROKER_METADATA_OFFSET, image.position().offset.0);
         self.shared.counters.expose(text, &partitions);
         let sessions = &self.fetches.sessions;
@@ -28,8 +28,7 @@ impl Broker {
 
 /// Returns the value of Kafka's `BrokerState`: 1 (starting), 3 (running) or 6 (pending controlled
 /// shutdown).
-// RENAME state_number broker_state_code
-fn state_number(broker: &Broker, image: &Image) -> u64 {
+fn broker_state_code(broker: &Broker, image: &Image) -> u64 {
     if broker.lifecycle.is_stopping() {
         6
     } else if image.is_active(broker.shared.id) {
@@ -68,9 +67,9 @@ fn expose_transactions(broker: &Broker, text: &mut Exposition) {
             let started = transaction.started.0 / 1000;
             oldest = Some(oldest.map_or(started, |oldest: i64| oldest.min(started)));
         }
-        let late = transactions.completion_backlog();
-        waiting += late.partitions;
-        unrecorded += late.unrecorded;
+        let backlog = transactions.completion_backlog();
+        waiting += backlog.partitions;
+        unrecorded += backlog.unrecorded;
     });
     text.value(&metric::TRANSACTIONS_OPEN, open);
     if let Some(oldest) = oldest {
@@ -78,7 +77,6 @@ fn expose_transactions(broker: &Broker, text: &mut Exposition) {
     }
     text.value(&metric::MARKERS_WITHOUT_LEADER, waiting);
     text.value(&metric::MARKERS_UNRECORDED, unrecorded);
-    let late = broker.hanging_transactions.late_partitions();
-    text.value(&metric::LATE_TRANSACTIONS, late);
+    let backlog = broker.hanging_transactions.late_partitions();
+    text.value(&metric::LATE_TRANSACTIONS, backlog);
 }
-// RENAME all late backlog

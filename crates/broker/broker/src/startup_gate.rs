@@ -25,7 +25,6 @@ pub(crate) struct StartupGate {
 impl StartupGate {
     /// Queues the request and returns `None` if the gate is closed. Otherwise hands the request
     /// back.
-    // RENAME local early queue
     pub(crate) fn hold_if_closed(
         &self,
         from: &ConnectionInfo,
@@ -35,32 +34,29 @@ impl StartupGate {
         if self.open.load(Ordering::Acquire) {
             return Some(request);
         }
-        let mut early = locked(&self.held);
+        let mut queue = locked(&self.held);
         if self.open.load(Ordering::Acquire) {
             return Some(request);
         }
         let from = from.clone();
-        early.push(HeldRequest { from, id, request });
+        queue.push(HeldRequest { from, id, request });
         None
     }
 
     /// Drops the queued requests of a closed connection.
-    // RENAME local early request
-    // RENAME forget remove_connection
-    pub(crate) fn forget(&self, connection: ConnectionId) {
+    pub(crate) fn remove_connection(&self, connection: ConnectionId) {
         if !self.open.load(Ordering::Acquire) {
-            locked(&self.held).retain(|early| early.from.id != connection);
+            locked(&self.held).retain(|request| request.from.id != connection);
         }
     }
 
     /// Takes the queued requests, or opens the gate if there are none.
-    // RENAME local early queue
     fn take_or_open(&self) -> Vec<HeldRequest> {
-        let mut early = locked(&self.held);
-        if early.is_empty() {
+        let mut queue = locked(&self.held);
+        if queue.is_empty() {
             self.open.store(true, Ordering::Release);
         }
-        std::mem::take(&mut early)
+        std::mem::take(&mut queue)
     }
 
     /// Serves the queued requests in arrival order. The gate opens only once the queue is empty, so

@@ -38,12 +38,12 @@ impl<S: Shard> Coordinator<S> {
         &mut self,
         now: Now,
         log: &mut impl Log<S>,
-        act: impl FnOnce(&mut S, &mut Step<'_, S>),
+        operation: impl FnOnce(&mut S, &mut Step<'_, S>),
     ) -> Responses<S> {
-        let mut answers = Vec::new();
-        self.step(now, &mut answers, act);
-        self.write(now, log, &mut answers);
-        answers
+        let mut responses = Vec::new();
+        self.step(now, &mut responses, operation);
+        self.write(now, log, &mut responses);
+        responses
     }
 
     /// Returns the earliest time at which [`Coordinator::tick`] may have work to do.
@@ -53,13 +53,13 @@ impl<S: Shard> Coordinator<S> {
 
     /// Fails writes that have timed out and runs the shard's expired timers.
     pub fn tick(&mut self, now: Now, log: &mut impl Log<S>) -> Responses<S> {
-        let mut answers = Vec::new();
+        let mut responses = Vec::new();
         for batch in self.writes.expire(now.instant) {
-            self.fail_batch(now, batch, WriteFailure::TimedOut, &mut answers);
+            self.fail_batch(now, batch, WriteFailure::TimedOut, &mut responses);
         }
-        self.step(now, &mut answers, S::tick);
-        self.write(now, log, &mut answers);
-        answers
+        self.step(now, &mut responses, S::tick);
+        self.write(now, log, &mut responses);
+        responses
     }
 
     /// Handles an advance of the partition's high watermark.
@@ -69,40 +69,42 @@ impl<S: Shard> Coordinator<S> {
         high_watermark: Offset,
         log: &mut impl Log<S>,
     ) -> Responses<S> {
-        let mut answers = Vec::new();
-        self.commit(now, high_watermark, &mut answers);
-        self.write(now, log, &mut answers);
-        answers
+        let mut responses = Vec::new();
+        self.commit(now, high_watermark, &mut responses);
+        self.write(now, log, &mut responses);
+        responses
     }
 
     /// Handles the loss of leadership by failing all pending requests, so that their clients look
     /// up the new coordinator.
     pub fn resign(mut self, now: Now) -> Responses<S> {
         let waiting = self.writes.abandon();
-        let mut answers = Vec::new();
-        self.fail_responses(waiting, WriteFailure::NotCoordinator, &mut answers);
-        self.step(now, &mut answers, S::resign);
-        answers
+        let mut responses = Vec::new();
+        self.fail_responses(waiting, WriteFailure::NotCoordinator, &mut responses);
+        self.step(now, &mut responses, S::resign);
+        responses
     }
 
     fn step(
         &mut self,
         now: Now,
-        answers: &mut Responses<S>,
-        act: impl FnOnce(&mut S, &mut Step<'_, S>),
+        responses: &mut Responses<S>,
+        operation: impl FnOnce(&mut S, &mut Step<'_, S>),
     ) {
         let mut step = Step::new(now, &mut self.writes);
-        act(&mut self.shard, &mut step);
-        let due = step.into_due().into_iter();
-        answers.extend(due.map(|answer| answer.resolve(&self.shard)));
+        operation(&mut self.shard, &mut step);
+        let ready = step.into_ready_responses().into_iter();
+        responses.extend(ready.map(|response| response.resolve(&self.shard)));
     }
 
     /// Appends all unwritten batches, including any that the shard's callbacks add meanwhile.
-    fn write(&mut self, now: Now, log: &mut impl Log<S>, answers: &mut Responses<S>) {
-        while let Some(content) = self.writes.unwritten() {
+    fn write(&mut self, now: Now, log: &mut impl Log<S>, responses: &mut Responses<S>) {
+        while let Some(content) = self.writes.next_unwritten() {
             let appended = match &content {
                 Content::Records(records) => log.append(records),
-                Content::InTransaction(by, records) => log.append_in_transaction(*by, records),
+                Content::InTransaction(producer, records) => {
+                    log.append_in_transaction(*producer, records)
+                }
                 Content::End(end) => log.append_marker(end),
             };
             match appended {
@@ -116,29 +118,29 @@ impl<S: Shard> Coordinator<S> {
                         Content::End(_) => {}
                     }
                     if written.is_committed {
-                        self.commit(now, written.end, answers);
+                        self.commit(now, written.end, responses);
                     }
                 }
-                Err(why) => {
+                Err(failure) => {
                     if let Some(batch) = self.writes.remove_unwritten() {
-                        self.fail_batch(now, batch, why, answers);
+                        self.fail_batch(now, batch, failure, responses);
                     }
                 }
             }
         }
     }
 
-    fn commit(&mut self, now: Now, high_watermark: Offset, answers: &mut Responses<S>) {
+    fn commit(&mut self, now: Now, high_watermark: Offset, responses: &mut Responses<S>) {
         while let Some(batch) = self.writes.pop_committed(high_watermark) {
-            self.step(now, answers, |shard, step| match &batch.content {
+            self.step(now, responses, |shard, step| match &batch.content {
                 Content::Records(records) => shard.on_committed(records, step),
-                Content::InTransaction(by, records) => {
-                    shard.on_committed_in_transaction(by.id, records, step);
+                Content::InTransaction(producer, records) => {
+                    shard.on_committed_in_transaction(producer.id, records, step);
                 }
                 Content::End(end) => shard.on_transaction_end(end.producer.id, end.committed),
             });
             let waiting = batch.waiting.into_iter();
-            answers.extend(waiting.map(|answer| answer.resolve(&self.shard)));
+            responses.extend(waiting.map(|response| response.resolve(&self.shard)));
         }
     }
 
@@ -146,32 +148,26 @@ impl<S: Shard> Coordinator<S> {
         &mut self,
         now: Now,
         batch: Batch<S>,
-        why: WriteFailure,
-        answers: &mut Responses<S>,
+        failure: WriteFailure,
+        responses: &mut Responses<S>,
     ) {
         if let Content::Records(records) = &batch.content {
-            self.step(now, answers, |shard, step| {
-                shard.on_write_failed(records, why, step);
+            self.step(now, responses, |shard, step| {
+                shard.on_write_failed(records, failure, step);
             });
         }
-        self.fail_responses(batch.waiting, why, answers);
+        self.fail_responses(batch.waiting, failure, responses);
     }
 
     fn fail_responses(
         &self,
         waiting: Vec<PendingResponse<S>>,
-        why: WriteFailure,
-        answers: &mut Responses<S>,
+        failure: WriteFailure,
+        responses: &mut Responses<S>,
     ) {
-        answers.extend(waiting.into_iter().map(|answer| {
-            let (ticket, answer) = answer.resolve(&self.shard);
-            (ticket, S::error_response(&answer, why))
+        responses.extend(waiting.into_iter().map(|response| {
+            let (ticket, response) = response.resolve(&self.shard);
+            (ticket, S::error_response(&response, failure))
         }));
     }
 }
-// RENAME all answers responses
-// RENAME all answer response
-// RENAME all why failure
-// RENAME all by producer
-// RENAME all due ready
-// RENAME all act operation

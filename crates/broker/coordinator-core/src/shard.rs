@@ -83,7 +83,7 @@ pub trait Shard: Sized + Send + 'static {
     fn on_write_failed(
         &mut self,
         _records: &[Self::Record],
-        _why: WriteFailure,
+        _failure: WriteFailure,
         _step: &mut Step<'_, Self>,
     ) {
     }
@@ -92,7 +92,7 @@ pub trait Shard: Sized + Send + 'static {
     fn resign(&mut self, _step: &mut Step<'_, Self>) {}
 
     /// Returns the error response that replaces a response whose records were not committed.
-    fn error_response(answer: &Self::Response, why: WriteFailure) -> Self::Response;
+    fn error_response(response: &Self::Response, failure: WriteFailure) -> Self::Response;
 }
 
 /// The partition log that stores a coordinator's records.
@@ -143,6 +143,3 @@ pub enum WriteFailure {
     /// The log already has a marker from a newer coordinator epoch.
     CoordinatorFenced,
 }
-// RENAME all answer response
-// RENAME all why failure
-// RENAME all _why _failure

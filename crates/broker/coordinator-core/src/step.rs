@@ -14,8 +14,7 @@ type ReadResponse<S> = Box<dyn FnOnce(&S) -> <S as Shard>::Response + Send>;
 
 /// A response that has not been sent yet.
 pub(crate) enum PendingResponse<S: Shard> {
-    // RENAME Answer Ready
-    Answer(Ticket, S::Response),
+    Ready(Ticket, S::Response),
     /// The response is computed from the shard's state when it is released.
     Read(Ticket, ReadResponse<S>),
 }
@@ -23,7 +22,7 @@ pub(crate) enum PendingResponse<S: Shard> {
 impl<S: Shard> PendingResponse<S> {
     pub(crate) fn resolve(self, shard: &S) -> (Ticket, S::Response) {
         match self {
-            Self::Answer(ticket, answer) => (ticket, answer),
+            Self::Ready(ticket, response) => (ticket, response),
             Self::Read(ticket, read) => (ticket, read(shard)),
         }
     }
@@ -33,8 +32,7 @@ impl<S: Shard> PendingResponse<S> {
 pub struct Step<'a, S: Shard> {
     pub now: Now,
     writes: &'a mut PendingWrites<S>,
-    // RENAME due ready_responses
-    due: Vec<PendingResponse<S>>,
+    ready_responses: Vec<PendingResponse<S>>,
     has_appended: bool,
 }
 
@@ -43,15 +41,14 @@ impl<'a, S: Shard> Step<'a, S> {
         Self {
             now,
             writes,
-            due: Vec::new(),
+            ready_responses: Vec::new(),
             has_appended: false,
         }
     }
 
     /// Returns the responses that can be sent immediately.
-    // RENAME into_due into_ready_responses
-    pub(crate) fn into_due(self) -> Vec<PendingResponse<S>> {
-        self.due
+    pub(crate) fn into_ready_responses(self) -> Vec<PendingResponse<S>> {
+        self.ready_responses
     }
 
     /// Queues records to be appended as one batch after this step. Does nothing if `records` is
@@ -86,8 +83,8 @@ impl<'a, S: Shard> Step<'a, S> {
     }
 
     /// Responds once all writes queued so far, including those of this step, are committed.
-    pub fn respond(&mut self, ticket: Ticket, answer: S::Response) {
-        self.respond_after_commit(PendingResponse::Answer(ticket, answer));
+    pub fn respond(&mut self, ticket: Ticket, response: S::Response) {
+        self.respond_after_commit(PendingResponse::Ready(ticket, response));
     }
 
     /// Like [`Step::respond`], but computes the response from the state at the time of release.
@@ -100,15 +97,15 @@ impl<'a, S: Shard> Step<'a, S> {
     }
 
     /// Responds immediately. The response must not depend on uncommitted state.
-    pub fn respond_now(&mut self, ticket: Ticket, answer: S::Response) {
-        self.due.push(PendingResponse::Answer(ticket, answer));
+    pub fn respond_now(&mut self, ticket: Ticket, response: S::Response) {
+        self.ready_responses
+            .push(PendingResponse::Ready(ticket, response));
     }
 
-    fn respond_after_commit(&mut self, answer: PendingResponse<S>) {
+    fn respond_after_commit(&mut self, response: PendingResponse<S>) {
         match self.writes.last_waiting() {
-            Some(waiting) => waiting.push(answer),
-            None => self.due.push(answer),
+            Some(waiting) => waiting.push(response),
+            None => self.ready_responses.push(response),
         }
     }
 }
-// RENAME all answer response

@@ -70,23 +70,22 @@ impl<S: Shard> PendingWrites<S> {
     }
 
     /// Returns the next batch to append.
-    // RENAME unwritten next_unwritten
-    pub(crate) fn unwritten(&self) -> Option<Content<S::Record>> {
+    pub(crate) fn next_unwritten(&self) -> Option<Content<S::Record>> {
         let batch = self.batches.get(self.first_unwritten())?;
         Some(batch.content.clone())
     }
 
     /// Records the end offset of the batch that [`PendingWrites::next_unwritten`] returned.
     pub(crate) fn mark_written(&mut self, written: AppendedBatch) {
-        let place = self.first_unwritten();
-        let before = place.checked_sub(1);
-        let before = before.and_then(|before| self.batches.get(before)?.end);
+        let index = self.first_unwritten();
+        let previous = index.checked_sub(1);
+        let previous = previous.and_then(|previous| self.batches.get(previous)?.end);
         assert!(
-            before.is_none_or(|end| end < written.end),
+            previous.is_none_or(|end| end < written.end),
             "batch end offset {} is not above that of the previous batch",
             written.end
         );
-        if let Some(batch) = self.batches.get_mut(place) {
+        if let Some(batch) = self.batches.get_mut(index) {
             batch.end = Some(written.end);
         }
     }
@@ -131,5 +130,3 @@ impl<S: Shard> PendingWrites<S> {
             .unwrap_or(Instant::NEVER)
     }
 }
-// RENAME all place index
-// RENAME all before previous

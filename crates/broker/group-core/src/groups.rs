@@ -21,8 +21,7 @@ pub struct Groups {
     pub(crate) groups: BTreeMap<GroupId, Group>,
     pub(crate) offsets: Offsets,
     timers: Timers,
-    // RENAME next_sweep next_expiry_check
-    next_sweep: Instant,
+    next_expiry_check: Instant,
 }
 
 impl Groups {
@@ -34,7 +33,7 @@ impl Groups {
             groups: BTreeMap::new(),
             offsets: Offsets::default(),
             timers: Timers::default(),
-            next_sweep: Instant::NEVER,
+            next_expiry_check: Instant::NEVER,
         }
     }
 
@@ -53,7 +52,7 @@ impl Groups {
 
     /// Handles a JoinGroup request, creating the group if necessary.
     pub fn join(&mut self, ticket: Ticket, request: Join, step: &mut Step<'_, Self>) {
-        if let Err(error) = self.check_join(&request) {
+        if let Err(error) = self.validate_join(&request) {
             return reject_join(step, ticket, request.member, error);
         }
         let id = request.group.clone();
@@ -77,8 +76,7 @@ impl Groups {
         }
     }
 
-    // RENAME check_join validate_join
-    fn check_join(&self, request: &Join) -> Result<(), GroupError> {
+    fn validate_join(&self, request: &Join) -> Result<(), GroupError> {
         let limits = &self.settings;
         if request.group.is_empty() {
             return Err(GroupError::InvalidGroupId);
@@ -138,24 +136,24 @@ impl Groups {
 
     /// Deletes an empty group and its offsets.
     pub fn delete_group(&mut self, ticket: Ticket, group: &GroupId, step: &mut Step<'_, Self>) {
-        let found = self
+        let existing = self
             .groups
             .get_mut(group)
-            .filter(|found| found.state != GroupState::Dead);
-        let Some(found) = found else {
+            .filter(|existing| existing.state != GroupState::Dead);
+        let Some(existing) = existing else {
             return step.respond_now(
                 ticket,
                 GroupResponse::DeleteGroup(Err(GroupError::GroupNotFound)),
             );
         };
-        if found.state != GroupState::Empty {
+        if existing.state != GroupState::Empty {
             return step.respond_now(
                 ticket,
                 GroupResponse::DeleteGroup(Err(GroupError::NonEmptyGroup)),
             );
         }
-        found.transition_to(GroupState::Dead, step.now.wall);
-        let mut records = tombstones(group, self.offsets.of_group(group));
+        existing.transition_to(GroupState::Dead, step.now.wall);
+        let mut records = tombstones(group, self.offsets.group_offsets(group));
         records.push(GroupRecord::Group {
             group: group.clone(),
             value: None,
@@ -218,8 +216,8 @@ impl Groups {
             ..
         } = record
         {
-            let known = self.groups.entry(group.clone());
-            known
+            let entry = self.groups.entry(group.clone());
+            entry
                 .or_insert_with(|| Group::new(group.clone(), now))
                 .is_durable = true;
         }
@@ -283,7 +281,7 @@ impl Shard for Groups {
 
     /// Restarts all sessions and rebalances groups that exceed `group.max.size`.
     fn on_loaded(&mut self, step: &mut Step<'_, Self>) {
-        self.next_sweep = step.now.instant + self.settings.offsets_retention_check_interval;
+        self.next_expiry_check = step.now.instant + self.settings.offsets_retention_check_interval;
         let ids: Vec<GroupId> = self.groups.keys().cloned().collect();
         for id in ids {
             let Some(mut group) = self.group(&id, step) else {
@@ -300,7 +298,7 @@ impl Shard for Groups {
     }
 
     fn next_deadline(&self) -> Instant {
-        self.timers.next().min(self.next_sweep)
+        self.timers.next().min(self.next_expiry_check)
     }
 
     /// Runs expired session and rebalance timers, and expires offsets.
@@ -313,8 +311,8 @@ impl Shard for Groups {
                 group.on_timer(at, timer);
             }
         }
-        if self.next_sweep <= now {
-            self.next_sweep = now + self.settings.offsets_retention_check_interval;
+        if self.next_expiry_check <= now {
+            self.next_expiry_check = now + self.settings.offsets_retention_check_interval;
             self.expire_offsets(step);
         }
     }
@@ -350,31 +348,31 @@ impl Shard for Groups {
     fn on_write_failed(
         &mut self,
         records: &[GroupRecord],
-        why: WriteFailure,
+        failure: WriteFailure,
         step: &mut Step<'_, Self>,
     ) {
-        let is_refused = why != WriteFailure::TimedOut;
+        let is_rejected = failure != WriteFailure::TimedOut;
         for record in records {
             let GroupRecord::Group { group: id, value } = record else {
                 continue;
             };
             match value {
                 // The deletion failed, so the group still exists.
-                None if is_refused => {
+                None if is_rejected => {
                     if let Some(group) = self.dead_group(id) {
                         group.state = GroupState::Empty;
                     }
                 }
                 // The group's first record failed, so undo its creation.
-                Some(value) if value.generation == Generation(0) && is_refused => {
+                Some(value) if value.generation == Generation(0) && is_rejected => {
                     if let Some(mut group) = self.group(id, step) {
-                        group.fail_all_members(why.into());
+                        group.fail_all_members(failure.into());
                     }
                     self.groups.remove(id);
                 }
                 Some(value) if value.generation > Generation(0) => {
                     if let Some(mut group) = self.group(id, step) {
-                        group.on_write_failed(value, why.into());
+                        group.on_write_failed(value, failure.into());
                     }
                 }
                 // A write that timed out may still be committed.
@@ -392,8 +390,8 @@ impl Shard for Groups {
         }
     }
 
-    fn error_response(answer: &GroupResponse, why: WriteFailure) -> GroupResponse {
-        answer.with_error(why.into())
+    fn error_response(response: &GroupResponse, failure: WriteFailure) -> GroupResponse {
+        response.with_error(failure.into())
     }
 }
 
@@ -401,13 +399,13 @@ impl Shard for Groups {
 /// soft state, so the response does not depend on earlier writes.
 pub(crate) fn respond_after_own_writes(
     ticket: Ticket,
-    answer: GroupResponse,
+    response: GroupResponse,
     step: &mut Step<'_, Groups>,
 ) {
     if step.has_appended() {
-        step.respond(ticket, answer);
+        step.respond(ticket, response);
     } else {
-        step.respond_now(ticket, answer);
+        step.respond_now(ticket, response);
     }
 }
 
@@ -419,8 +417,3 @@ fn visible_state(state: GroupState) -> GroupState {
         state
     }
 }
-// RENAME all found existing
-// RENAME all known entry
-// RENAME all why failure
-// RENAME all is_refused is_rejected
-// RENAME all answer response

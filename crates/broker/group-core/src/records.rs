@@ -77,8 +77,7 @@ pub enum GroupRecord {
 impl GroupRecord {
     /// Returns the approximate encoded size in bytes.
     pub(crate) fn size_estimate(&self) -> usize {
-        // RENAME FIXED OVERHEAD_BYTES
-        const FIXED: usize = 64;
+        const OVERHEAD_BYTES: usize = 64;
         match self {
             Self::Offset {
                 group,
@@ -87,14 +86,16 @@ impl GroupRecord {
                 ..
             } => {
                 let metadata = value.as_ref().map_or(0, |value| value.metadata.len());
-                FIXED + group.as_str().len() + topic.as_str().len() + metadata
+                OVERHEAD_BYTES + group.as_str().len() + topic.as_str().len() + metadata
             }
             Self::Group { group, value } => {
                 let members = value.iter().flat_map(|value| &value.members);
                 let members: usize = members
-                    .map(|member| FIXED + member.subscription.len() + member.assignment.len())
+                    .map(|member| {
+                        OVERHEAD_BYTES + member.subscription.len() + member.assignment.len()
+                    })
                     .sum();
-                FIXED + group.as_str().len() + members
+                OVERHEAD_BYTES + group.as_str().len() + members
             }
         }
     }

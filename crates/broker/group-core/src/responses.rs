@@ -76,8 +76,8 @@ pub enum GroupError {
 }
 
 impl From<WriteFailure> for GroupError {
-    fn from(why: WriteFailure) -> Self {
-        match why {
+    fn from(failure: WriteFailure) -> Self {
+        match failure {
             WriteFailure::NotAvailable | WriteFailure::TimedOut => Self::NotAvailable,
             WriteFailure::NotCoordinator => Self::NotCoordinator,
             WriteFailure::Rejected => Self::NotAppended,
@@ -239,4 +239,3 @@ pub struct DescribedGroup {
     pub protocol: Arc<str>,
     pub members: Vec<DescribedMember>,
 }
-// RENAME all why failure

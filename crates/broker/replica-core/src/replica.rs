@@ -191,22 +191,22 @@ impl Replica {
             return ReplicaEffects::default();
         }
         let new_leadership = assignment.leader_epoch > self.leader_epoch;
-        let is_known = !new_leadership && assignment.partition_epoch == self.partition_epoch;
+        let is_state_known = !new_leadership && assignment.partition_epoch == self.partition_epoch;
         self.leader_epoch = assignment.leader_epoch;
         self.partition_epoch = assignment.partition_epoch;
         self.is_in_isr = assignment.in_sync.contains(&self.local);
         self.has_lost_contact &= !new_leadership;
         match assignment.leader {
             Some(leader) if leader == self.local => {
-                self.become_leader(now, assignment, new_leadership, is_known)
+                self.become_leader(now, assignment, new_leadership, is_state_known)
             }
             Some(leader) => self.become_follower(leader, new_leadership),
             None => self.role = Role::Leaderless,
         }
-        let moved = self.advance_high_watermark(now, brokers);
+        let effects = self.advance_high_watermark(now, brokers);
         ReplicaEffects {
             proposal: self.decide_join(now, brokers).proposal,
-            ..moved
+            ..effects
         }
     }
 
@@ -215,11 +215,11 @@ impl Replica {
         now: Instant,
         assignment: &Assignment,
         is_new_epoch: bool,
-        is_known: bool,
+        is_state_known: bool,
     ) {
         match &mut self.role {
             Role::Leader(leader) => {
-                leader.apply(now, self.local, assignment, is_new_epoch, is_known);
+                leader.apply(now, self.local, assignment, is_new_epoch, is_state_known);
             }
             Role::Leaderless | Role::Follower(_) => {
                 self.role = Role::Leader(Leader::new(
@@ -233,8 +233,9 @@ impl Replica {
     }
 
     fn become_follower(&mut self, leader: BrokerId, is_new_epoch: bool) {
-        let same = matches!(&self.role, Role::Follower(f) if f.leader() == leader && !is_new_epoch);
-        if !same {
+        let is_unchanged =
+            matches!(&self.role, Role::Follower(f) if f.leader() == leader && !is_new_epoch);
+        if !is_unchanged {
             self.role = Role::Follower(Follower::new(leader));
         }
     }
@@ -275,8 +276,7 @@ impl Replica {
     /// watermark reaches the start of its epoch, it can be lower than the one that the previous
     /// leader reported.
     #[must_use]
-    // RENAME may_report_end may_report_latest_offset
-    pub fn may_report_end(&self) -> bool {
+    pub fn may_report_latest_offset(&self) -> bool {
         self.leader()
             .is_some_and(|leader| self.offsets.high_watermark >= leader.epoch_start())
     }
@@ -324,8 +324,7 @@ impl Replica {
 
     /// Records the deletion of offsets below `log_start`, and returns the resulting log start
     /// offset.
-    // RENAME on_log_start advance_log_start
-    pub fn on_log_start(&mut self, log_start: Offset) -> Offset {
+    pub fn advance_log_start(&mut self, log_start: Offset) -> Offset {
         self.offsets.log_start = self
             .offsets
             .log_start
@@ -355,11 +354,11 @@ impl Replica {
         now: Instant,
         brokers: &dyn BrokerView,
     ) -> ReplicaEffects {
-        let own_end = self.effective_end();
+        let local_end = self.effective_end();
         let Role::Leader(leader) = &self.role else {
             return ReplicaEffects::default();
         };
-        let Some(offset) = leader.committed_end(now, own_end, self.settings, brokers) else {
+        let Some(offset) = leader.committed_end(now, local_end, self.settings, brokers) else {
             return ReplicaEffects::default();
         };
         if offset <= self.offsets.high_watermark {
@@ -373,7 +372,3 @@ impl Replica {
         }
     }
 }
-// RENAME all is_known is_state_known
-// RENAME all moved effects
-// RENAME all same is_unchanged
-// RENAME all own_end local_end

@@ -9,15 +9,13 @@ use types::{BrokerEpoch, BrokerId, Instant, LeaderEpoch, Offset, PartitionEpoch}
 
 use crate::*;
 
-// RENAME LAG LAG_MAX
-const LAG: Duration = Duration::from_secs(10);
+const LAG_MAX: Duration = Duration::from_secs(10);
 
 fn ids(ids: &[i32]) -> Vec<BrokerId> {
     ids.iter().map(|&id| BrokerId(id)).collect()
 }
 
-// RENAME second at_second
-fn second(at: u64) -> Instant {
+fn at_second(at: u64) -> Instant {
     Instant(at * 1_000_000_000)
 }
 
@@ -38,8 +36,8 @@ impl Fixture {
         };
         let settings = ReplicaSettings {
             min_in_sync,
-            lag_max: LAG,
-            commit_delay_max: LAG,
+            lag_max: LAG_MAX,
+            commit_delay_max: LAG_MAX,
             durability: Durability::PageCache,
         };
         let alive = (1..=3)
@@ -48,7 +46,7 @@ impl Fixture {
         let mut fixture = Self {
             replica: Replica::new(BrokerId(1), offsets, settings),
             alive,
-            now: second(1),
+            now: at_second(1),
         };
         fixture.assign(in_sync, 1, 5, 20);
         fixture
@@ -107,20 +105,20 @@ impl Fixture {
     fn resolve_proposal(
         &mut self,
         proposal: &IsrProposal,
-        answer: ProposalOutcome,
+        outcome: ProposalOutcome,
     ) -> ReplicaEffects {
         let alive = self.alive.clone();
         self.replica
-            .on_proposal_outcome(self.now, proposal, answer, &|id| alive.get(&id).copied())
+            .on_proposal_outcome(self.now, proposal, outcome, &|id| alive.get(&id).copied())
     }
 
     fn commit_proposal(&mut self, proposal: &IsrProposal) -> ReplicaEffects {
-        let answer = ProposalOutcome::Committed {
+        let outcome = ProposalOutcome::Committed {
             in_sync: proposal.members.iter().map(|(id, _)| *id).collect(),
             leader_epoch: proposal.leader_epoch,
             partition_epoch: proposal.partition_epoch.next(),
         };
-        self.resolve_proposal(proposal, answer)
+        self.resolve_proposal(proposal, outcome)
     }
 
     fn change_settings(&mut self, change: impl FnOnce(&mut ReplicaSettings)) {
@@ -154,11 +152,14 @@ fn leader_under_min_isr_commits_nothing_and_rejects_acks_all() {
     let mut fixture = Fixture::leader(&[1], 0, 2);
     let _ = fixture.append(10);
     assert_eq!(fixture.watermark(), 0, "not even for acks=1");
-    let refusal = AppendRejection::NotEnoughReplicas {
+    let rejection = AppendRejection::NotEnoughReplicas {
         in_sync: 1,
         required: 2,
     };
-    assert_eq!(fixture.replica.decide_append(Acks::AllInSync), Err(refusal));
+    assert_eq!(
+        fixture.replica.decide_append(Acks::AllInSync),
+        Err(rejection)
+    );
     assert_eq!(
         fixture.replica.decide_append(Acks::Leader),
         Ok(AckCondition::Written)
@@ -218,7 +219,7 @@ fn pending_isr_member_limits_high_watermark() {
 fn isr_shrink_advances_high_watermark_only_after_metadata_update() {
     let mut fixture = Fixture::leader(&[1, 2], 0, 1);
     let _ = fixture.append(10);
-    fixture.now = second(12);
+    fixture.now = at_second(12);
     let proposal = fixture
         .replica
         .decide_shrink(fixture.now)
@@ -238,7 +239,7 @@ fn isr_shrink_advances_high_watermark_only_after_metadata_update() {
 fn min_isr_raised_during_shrink_blocks_high_watermark() {
     let mut fixture = Fixture::leader(&[1, 2], 0, 1);
     let _ = fixture.append(10);
-    fixture.now = second(12);
+    fixture.now = at_second(12);
     let proposal = fixture.replica.decide_shrink(fixture.now).proposal;
     let _ = fixture.commit_proposal(&proposal.expect("broker 2 lags"));
     let reported = fixture.replica.partition_epoch().0;
@@ -251,7 +252,7 @@ fn min_isr_raised_during_shrink_blocks_high_watermark() {
 fn idle_follower_at_log_end_stays_in_isr() {
     let mut fixture = Fixture::leader(&[1, 2], 0, 1);
     let _ = fixture.fetch(2, 0);
-    fixture.now = second(100);
+    fixture.now = at_second(100);
     assert_eq!(fixture.replica.decide_shrink(fixture.now).proposal, None);
 }
 
@@ -259,10 +260,10 @@ fn idle_follower_at_log_end_stays_in_isr() {
 fn lag_of_idle_follower_is_measured_from_next_append() {
     let mut fixture = Fixture::leader(&[1, 2], 0, 1);
     let _ = fixture.fetch(2, 0);
-    fixture.now = second(1000);
+    fixture.now = at_second(1000);
     let _ = fixture.append(10);
     assert_eq!(fixture.replica.decide_shrink(fixture.now).proposal, None);
-    fixture.now = second(1011);
+    fixture.now = at_second(1011);
     assert!(
         fixture
             .replica
@@ -339,13 +340,13 @@ fn fenced_follower_joins_after_unfencing_without_new_fetch() {
     assert_eq!(join(&mut fixture), None, "still fenced");
     fixture.alive.insert(BrokerId(2), epoch);
     let proposal = join(&mut fixture).expect("joins without another fetch");
-    let refused = fixture.resolve_proposal(&proposal, ProposalOutcome::Rejected);
-    assert_eq!(refused.proposal, None);
+    let rejected = fixture.resolve_proposal(&proposal, ProposalOutcome::Rejected);
+    assert_eq!(rejected.proposal, None);
     assert!(join(&mut fixture).is_some(), "a rejected change is retried");
 
     let _ = fixture.resolve_proposal(&proposal, ProposalOutcome::Rejected);
     let _ = fixture.append(10);
-    fixture.now = second(12);
+    fixture.now = at_second(12);
     assert_eq!(join(&mut fixture), None, "broker 2 has stopped fetching");
 }
 
@@ -357,10 +358,10 @@ fn repeated_metadata_does_not_discard_pending_proposal() {
     let first = fixture.fetch(2, 4).and_then(|c| c.proposal).expect("joins");
     let _ = fixture.commit_proposal(&first);
     assert_eq!(fixture.watermark(), 4);
-    let open = fixture.fetch(3, 4).and_then(|c| c.proposal).expect("joins");
+    let pending = fixture.fetch(3, 4).and_then(|c| c.proposal).expect("joins");
     fixture.assign(&[1, 2], 1, 5, 21);
     let in_sync = fixture.replica.leader().unwrap().in_sync();
-    assert_eq!(in_sync.proposal(), Some(&open));
+    assert_eq!(in_sync.proposal(), Some(&pending));
     let _ = fixture.fetch(2, 10);
     assert_eq!(fixture.watermark(), 4, "broker 3 may be in sync by now");
     let _ = fixture.fetch(3, 10);
@@ -376,9 +377,9 @@ fn repeated_metadata_does_not_discard_pending_proposal() {
 fn follower_joins_isr_only_after_adopting_log_start_offset() {
     let mut fixture = Fixture::leader(&[1], 10, 1);
     let _ = fixture.append(12);
-    let _ = fixture.replica.on_log_start(Offset(11));
-    let refused = fixture.fetch_from(2, 12, 3).expect("counts");
-    assert_eq!(refused.proposal, None);
+    let _ = fixture.replica.advance_log_start(Offset(11));
+    let rejected = fixture.fetch_from(2, 12, 3).expect("counts");
+    assert_eq!(rejected.proposal, None);
     let joins = fixture.fetch_from(2, 12, 11).expect("counts");
     assert!(joins.proposal.is_some());
 }
@@ -389,7 +390,7 @@ fn last_stable_offset_is_never_below_log_start_offset() {
     let _ = fixture.append(12);
     let stable = |fixture: &Fixture, first| fixture.replica.last_stable_offset(Some(Offset(first)));
     assert_eq!(stable(&fixture, 5), Offset(5));
-    let _ = fixture.replica.on_log_start(Offset(7));
+    let _ = fixture.replica.advance_log_start(Offset(7));
     assert_eq!(stable(&fixture, 5), Offset(7));
     assert_eq!(stable(&fixture, 8), Offset(8));
     assert_eq!(
@@ -403,12 +404,12 @@ fn delete_records_completes_when_all_isr_members_have_deleted() {
     let mut fixture = Fixture::leader(&[1, 2], 0, 1);
     let _ = fixture.append(10);
     let _ = fixture.fetch(2, 10);
-    let _ = fixture.replica.on_log_start(Offset(7));
+    let _ = fixture.replica.advance_log_start(Offset(7));
     let outcome = |fixture: &Fixture| {
-        let terms = AckCondition::Deleted;
+        let condition = AckCondition::Deleted;
         fixture
             .replica
-            .ack_outcome(terms, Offset(7), LeaderEpoch(5))
+            .ack_outcome(condition, Offset(7), LeaderEpoch(5))
     };
     assert_eq!(outcome(&fixture), AckOutcome::Waiting);
     let _ = fixture.fetch_from(2, 10, 6);
@@ -427,11 +428,11 @@ fn delete_records_completes_when_all_isr_members_have_deleted() {
 fn pending_append_survives_epoch_bump_of_same_leader() {
     let mut fixture = Fixture::leader(&[1, 2, 3], 0, 1);
     let _ = fixture.append(10);
-    let outcome = |fixture: &Fixture, terms| {
-        let written_under = LeaderEpoch(5);
+    let outcome = |fixture: &Fixture, condition| {
+        let write_epoch = LeaderEpoch(5);
         fixture
             .replica
-            .ack_outcome(terms, Offset(10), written_under)
+            .ack_outcome(condition, Offset(10), write_epoch)
     };
     fixture.assign(&[1, 2], 1, 6, 30);
     assert_eq!(
@@ -455,10 +456,10 @@ fn pending_append_survives_epoch_bump_of_same_leader() {
 fn proposal_is_resent_on_unknown_outcome_and_stale_outcome_is_ignored() {
     let mut fixture = Fixture::leader(&[1], 0, 1);
     let proposal = fixture.fetch(2, 0).and_then(|c| c.proposal).expect("joins");
-    let again = fixture
+    let resent = fixture
         .resolve_proposal(&proposal, ProposalOutcome::Unknown)
         .proposal;
-    assert_eq!(again.as_ref(), Some(&proposal));
+    assert_eq!(resent.as_ref(), Some(&proposal));
     fixture.assign(&[1, 2], 1, 6, 30);
     let before = fixture.replica.leader().unwrap().in_sync().clone();
     let _ = fixture.commit_proposal(&proposal);
@@ -523,9 +524,9 @@ fn flushed_durability_commits_only_flushed_records() {
 #[test]
 fn new_leader_reports_latest_offset_only_after_reaching_epoch_start() {
     let mut fixture = Fixture::leader(&[1, 2], 10, 1);
-    assert!(!fixture.replica.may_report_end());
+    assert!(!fixture.replica.may_report_latest_offset());
     let _ = fixture.fetch(2, 10);
-    assert!(fixture.replica.may_report_end());
+    assert!(fixture.replica.may_report_latest_offset());
 }
 
 #[test]
@@ -540,28 +541,20 @@ fn older_metadata_is_ignored() {
 fn follower_leaves_isr_early_only_if_enough_members_remain() {
     for (min_in_sync, leaves) in [(2, true), (3, false)] {
         let mut fixture = Fixture::leader(&[1, 2, 3], 0, min_in_sync);
-        fixture.change_settings(|settings| settings.commit_delay_max = LAG / 2);
+        fixture.change_settings(|settings| settings.commit_delay_max = LAG_MAX / 2);
         fixture.fetch(3, 0);
         let _ = fixture.append(10);
-        fixture.now = fixture.now + LAG * 3 / 4;
+        fixture.now = fixture.now + LAG_MAX * 3 / 4;
         fixture.fetch(2, 10);
         let proposal = fixture.replica.decide_shrink(fixture.now).proposal;
         assert_eq!(proposal.is_some(), leaves);
         if let Some(proposal) = proposal {
-            let answered = fixture.commit_proposal(&proposal);
+            let committed = fixture.commit_proposal(&proposal);
             let fetched = fixture.fetch(3, 0).expect("a follower");
-            assert_eq!((answered.proposal, fetched.proposal), (None, None));
+            assert_eq!((committed.proposal, fetched.proposal), (None, None));
             fixture.assign(&[1, 2], 1, 5, 21);
             fixture.fetch(3, 0);
             assert_eq!(fixture.watermark(), 10);
         }
     }
 }
-// RENAME all answer outcome
-// RENAME all refusal rejection
-// RENAME all refused rejected
-// RENAME all terms condition
-// RENAME all open pending
-// RENAME all again resent
-// RENAME all answered committed
-// RENAME all written_under write_epoch

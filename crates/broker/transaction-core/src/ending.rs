@@ -89,14 +89,14 @@ impl PendingCompletions {
             return false;
         }
         self.due.push(marker.clone());
-        let ending = PendingCompletion {
+        let completion = PendingCompletion {
             marker,
             remaining: transaction.partitions.clone(),
             to_retry: Vec::new(),
             retry_at: Instant::NEVER,
             backoff: BACKOFF_MIN,
         };
-        self.open.insert(id.clone(), ending);
+        self.open.insert(id.clone(), completion);
         true
     }
 
@@ -106,7 +106,11 @@ impl PendingCompletions {
 
     pub(crate) fn backlog(&self) -> CompletionBacklog {
         CompletionBacklog {
-            partitions: self.open.values().map(|ending| ending.to_retry.len()).sum(),
+            partitions: self
+                .open
+                .values()
+                .map(|completion| completion.to_retry.len())
+                .sum(),
             unrecorded: self.unrecorded.len(),
         }
     }
@@ -121,27 +125,27 @@ impl PendingCompletions {
 
     /// Applies a marker result. Returns `true` if all markers of the transaction are now written.
     pub(crate) fn apply_result(&mut self, now: Instant, result: &MarkerResult) -> bool {
-        let Some(ending) = self.open.get_mut(&result.id) else {
+        let Some(completion) = self.open.get_mut(&result.id) else {
             return false;
         };
-        if ending.marker.producer != result.producer {
+        if completion.marker.producer != result.producer {
             return false;
         }
         for (partition, outcome) in &result.outcomes {
             match outcome {
                 MarkerOutcome::Written => {
-                    ending.remaining.remove(partition);
+                    completion.remaining.remove(partition);
                 }
-                MarkerOutcome::Retry => ending.to_retry.push(partition.clone()),
+                MarkerOutcome::Retry => completion.to_retry.push(partition.clone()),
             }
         }
-        if !ending.to_retry.is_empty() && ending.retry_at == Instant::NEVER {
-            let at = now + ending.backoff;
-            ending.retry_at = at;
-            ending.backoff = (ending.backoff * 2).min(BACKOFF_MAX);
+        if !completion.to_retry.is_empty() && completion.retry_at == Instant::NEVER {
+            let at = now + completion.backoff;
+            completion.retry_at = at;
+            completion.backoff = (completion.backoff * 2).min(BACKOFF_MAX);
             self.next_retry = Some(self.next_retry.map_or(at, |next| next.min(at)));
         }
-        let is_complete = ending.remaining.is_empty();
+        let is_complete = completion.remaining.is_empty();
         if is_complete {
             self.open.remove(&result.id);
         }
@@ -149,8 +153,7 @@ impl PendingCompletions {
     }
 
     /// Schedules another attempt to append a transaction's completion record.
-    // RENAME record_later schedule_record_retry
-    pub(crate) fn record_later(&mut self, now: Instant, id: &TransactionalId) {
+    pub(crate) fn schedule_record_retry(&mut self, now: Instant, id: &TransactionalId) {
         let at = now + BACKOFF_MAX;
         self.unrecorded.insert(id.clone(), at);
         self.next_retry = Some(self.next_retry.map_or(at, |next| next.min(at)));
@@ -162,12 +165,12 @@ impl PendingCompletions {
         if self.next_retry.is_none_or(|next| now < next) {
             return Vec::new();
         }
-        for ending in self.open.values_mut() {
-            if ending.retry_at <= now {
-                ending.retry_at = Instant::NEVER;
+        for completion in self.open.values_mut() {
+            if completion.retry_at <= now {
+                completion.retry_at = Instant::NEVER;
                 self.due.push(Marker {
-                    partitions: std::mem::take(&mut ending.to_retry),
-                    ..ending.marker.clone()
+                    partitions: std::mem::take(&mut completion.to_retry),
+                    ..completion.marker.clone()
                 });
             }
         }
@@ -179,8 +182,8 @@ impl PendingCompletions {
             }
             waits
         });
-        let again = self.open.values().map(|ending| ending.retry_at);
-        let all = again.chain(self.unrecorded.values().copied());
+        let marker_retries = self.open.values().map(|completion| completion.retry_at);
+        let all = marker_retries.chain(self.unrecorded.values().copied());
         self.next_retry = all.min().filter(|next| *next != Instant::NEVER);
         ready
     }
@@ -189,5 +192,3 @@ impl PendingCompletions {
         self.next_retry.unwrap_or(Instant::NEVER)
     }
 }
-// RENAME all ending completion
-// RENAME all again marker_retries

@@ -52,12 +52,15 @@ impl ParkedRequests {
     /// Removes and returns the requests that have timed out.
     pub(crate) fn expire(&mut self, now: Instant) -> Vec<Ticket> {
         let mut expired = Vec::new();
-        while let Some((_, id, ticket)) = self.deadlines.pop_front_if(|(until, ..)| *until <= now) {
+        while let Some((_, id, ticket)) = self
+            .deadlines
+            .pop_front_if(|(deadline, ..)| *deadline <= now)
+        {
             let Some(waiting) = self.requests.get_mut(&id) else {
                 continue;
             };
-            if let Some(place) = waiting.iter().position(|(it, _)| *it == ticket) {
-                waiting.remove(place);
+            if let Some(index) = waiting.iter().position(|(it, _)| *it == ticket) {
+                waiting.remove(index);
                 expired.push(ticket);
             }
             if waiting.is_empty() {
@@ -76,8 +79,6 @@ impl ParkedRequests {
 
     pub(crate) fn next_deadline(&self) -> Instant {
         let first = self.deadlines.front();
-        first.map_or(Instant::NEVER, |(until, ..)| *until)
+        first.map_or(Instant::NEVER, |(deadline, ..)| *deadline)
     }
 }
-// RENAME all place index
-// RENAME all until deadline

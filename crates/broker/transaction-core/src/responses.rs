@@ -50,12 +50,11 @@ pub enum TransactionError {
 }
 
 impl From<WriteFailure> for TransactionError {
-    fn from(why: WriteFailure) -> Self {
-        match why {
+    fn from(failure: WriteFailure) -> Self {
+        match failure {
             WriteFailure::NotAvailable | WriteFailure::TimedOut => Self::NotAvailable,
             WriteFailure::NotCoordinator => Self::NotCoordinator,
             _ => Self::NotAppended,
         }
     }
 }
-// RENAME all why failure

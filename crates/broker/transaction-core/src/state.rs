@@ -34,24 +34,24 @@ impl State {
     #[must_use]
     pub fn number(self) -> i8 {
         let mut states = STATES.iter();
-        let found = states.find(|(state, ..)| *state == self);
-        found.map_or(-1, |(_, number, _)| *number)
+        let entry = states.find(|(state, ..)| *state == self);
+        entry.map_or(-1, |(_, number, _)| *number)
     }
 
     /// Returns the state for a code from the log.
     #[must_use]
     pub fn from_number(number: i8) -> Option<Self> {
         let mut states = STATES.iter();
-        let found = states.find(|(_, known, _)| *known == number);
-        found.map(|(state, ..)| *state)
+        let entry = states.find(|(_, candidate, _)| *candidate == number);
+        entry.map(|(state, ..)| *state)
     }
 
     /// Returns Kafka's name for the state.
     #[must_use]
     pub fn name(self) -> &'static str {
         let mut states = STATES.iter();
-        let found = states.find(|(state, ..)| *state == self);
-        found.map_or("", |(.., name)| name)
+        let entry = states.find(|(state, ..)| *state == self);
+        entry.map_or("", |(.., name)| name)
     }
 
     /// Returns the names of all Kafka transaction states.
@@ -65,7 +65,7 @@ impl State {
     /// Returns whether `name` is a Kafka transaction state.
     #[must_use]
     pub fn is_name(name: &str) -> bool {
-        Self::names().any(|known| known == name)
+        Self::names().any(|candidate| candidate == name)
     }
 
     /// Returns whether the outcome is decided and the markers are being written.
@@ -80,5 +80,3 @@ impl State {
         matches!(self, Self::CompleteCommit | Self::CompleteAbort)
     }
 }
-// RENAME all found entry
-// RENAME all known candidate

@@ -210,8 +210,8 @@ impl Transaction {
 
     /// Returns whether the transaction is open and has exceeded its timeout.
     pub(crate) fn is_overdue(&self, now: Timestamp) -> bool {
-        let until = self.started.0.saturating_add(i64::from(self.timeout_ms));
-        self.state == State::Ongoing && self.timeout_ms != NO_TIMEOUT && until < now.0
+        let deadline = self.started.0.saturating_add(i64::from(self.timeout_ms));
+        self.state == State::Ongoing && self.timeout_ms != NO_TIMEOUT && deadline < now.0
     }
 }
 
@@ -219,4 +219,3 @@ impl Transaction {
 fn bump_epoch(epoch: ProducerEpoch) -> ProducerEpoch {
     ProducerEpoch(epoch.0.saturating_add(1))
 }
-// RENAME all until deadline

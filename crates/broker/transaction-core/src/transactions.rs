@@ -103,7 +103,10 @@ impl Transactions {
         if request.timeout_ms <= 0 || request.timeout_ms > self.settings.timeout_ms_max {
             return step.respond_now(ticket, Err(TransactionError::InvalidTimeout));
         }
-        let state = self.by_id.get(&request.id).map(|known| known.state);
+        let state = self
+            .by_id
+            .get(&request.id)
+            .map(|transaction| transaction.state);
         if state.is_some_and(State::is_ending) {
             let id = request.id.clone();
             let waiting = ParkedRequest::Init(request);
@@ -112,12 +115,12 @@ impl Transactions {
         match self.decide_init(&request, step.now.wall) {
             Ok(next) => {
                 // If an open transaction has to be aborted first, the client must retry.
-                let answer = match next.state {
+                let response = match next.state {
                     State::Empty => Ok(TransactionSuccess::with_producer(next.producer)),
                     _ => Err(TransactionError::ConcurrentTransactions),
                 };
-                step.append(vec![self.record(&request.id, Some(next))]);
-                step.respond(ticket, answer);
+                step.append(vec![self.build_record(&request.id, Some(next))]);
+                step.respond(ticket, response);
             }
             Err(error) => step.respond(ticket, Err(error)),
         }
@@ -128,26 +131,29 @@ impl Transactions {
         request: &InitProducer,
         now: Timestamp,
     ) -> Result<Transaction, TransactionError> {
-        let Some(known) = self.by_id.get(&request.id).cloned() else {
+        let Some(transaction) = self.by_id.get(&request.id).cloned() else {
             let unused = Transaction::unused(self.take_id()?);
             return unused.initialized(request, None, now);
         };
         if request
             .expected
-            .is_some_and(|expected| !known.accepts_producer(expected))
+            .is_some_and(|expected| !transaction.accepts_producer(expected))
         {
             return Err(TransactionError::ProducerFenced);
         }
-        if known.state == State::Ongoing {
+        if transaction.state == State::Ongoing {
             // A fenced producer must not abort the transaction of its successor.
-            if request.expected.is_some_and(|it| it != known.producer) {
+            if request
+                .expected
+                .is_some_and(|it| it != transaction.producer)
+            {
                 return Err(TransactionError::ProducerFenced);
             }
-            return self.fence(&known, now);
+            return self.fence(&transaction, now);
         }
-        let needs_id = known.needs_id_to_initialize(request.expected);
+        let needs_id = transaction.needs_id_to_initialize(request.expected);
         let new_id = needs_id.then(|| self.take_id()).transpose()?;
-        known.initialized(request, new_id, now)
+        transaction.initialized(request, new_id, now)
     }
 
     /// Handles AddPartitionsToTxn, starting a transaction if none is open.
@@ -159,28 +165,27 @@ impl Transactions {
     ) {
         // Wait for the previous transaction before validating the producer, because the request may
         // already carry the ID and epoch that apply after it completes.
-        let known = self.by_id.get(&request.id);
-        if known.is_some_and(|known| known.state.is_ending()) {
+        let transaction = self.by_id.get(&request.id);
+        if transaction.is_some_and(|transaction| transaction.state.is_ending()) {
             let id = request.id.clone();
             let waiting = ParkedRequest::Add(request);
             return self.parked.park(step.now.instant, id, ticket, waiting);
         }
-        self.add_for_all(&[ticket], &request, step);
+        self.add_partitions_and_respond(&[ticket], &request, step);
     }
 
-    // RENAME add_for_all add_partitions_and_respond
-    fn add_for_all(
+    fn add_partitions_and_respond(
         &mut self,
         tickets: &[Ticket],
         request: &AddPartitions,
         step: &mut Step<'_, Self>,
     ) {
-        let answer = self.decide_add(request, step.now.wall).map(|record| {
+        let response = self.decide_add(request, step.now.wall).map(|record| {
             step.append(record.into_iter().collect());
             TransactionSuccess::UNCHANGED
         });
         for ticket in tickets {
-            step.respond(*ticket, answer.clone());
+            step.respond(*ticket, response.clone());
         }
     }
 
@@ -190,16 +195,16 @@ impl Transactions {
         request: &AddPartitions,
         now: Timestamp,
     ) -> Result<Option<TransactionRecord>, TransactionError> {
-        let known = self.by_id.get(&request.id);
-        let known = known.ok_or(TransactionError::InvalidProducerIdMapping)?;
-        check_producer(known, request.producer)?;
+        let transaction = self.by_id.get(&request.id);
+        let transaction = transaction.ok_or(TransactionError::InvalidProducerIdMapping)?;
+        check_producer(transaction, request.producer)?;
         let mut partitions = request.partitions.iter();
-        let has_all = partitions.all(|partition| known.partitions.contains(partition));
-        if known.state == State::Ongoing && has_all {
+        let has_all = partitions.all(|partition| transaction.partitions.contains(partition));
+        if transaction.state == State::Ongoing && has_all {
             return Ok(None);
         }
-        let next = known.with_partitions(&request.partitions, request.version, now);
-        Ok(Some(self.record(&request.id, Some(next))))
+        let next = transaction.with_partitions(&request.partitions, request.version, now);
+        Ok(Some(self.build_record(&request.id, Some(next))))
     }
 
     /// Responds with the requested partitions that are not part of the open transaction.
@@ -213,14 +218,14 @@ impl Transactions {
     }
 
     fn verify(&self, request: &VerifyPartitions) -> TransactionResult {
-        let known = self.by_id.get(&request.id);
-        let known = known.ok_or(TransactionError::InvalidProducerIdMapping)?;
-        check_producer(known, request.producer)?;
-        if known.state.is_ending() {
+        let transaction = self.by_id.get(&request.id);
+        let transaction = transaction.ok_or(TransactionError::InvalidProducerIdMapping)?;
+        check_producer(transaction, request.producer)?;
+        if transaction.state.is_ending() {
             return Err(TransactionError::ConcurrentTransactions);
         }
         let partitions = request.partitions.iter();
-        let missing = partitions.filter(|partition| !known.partitions.contains(partition));
+        let missing = partitions.filter(|partition| !transaction.partitions.contains(partition));
         Ok(TransactionSuccess {
             producer: Producer::NONE,
             missing: missing.cloned().collect(),
@@ -233,27 +238,27 @@ impl Transactions {
             true => self.decide_end(request),
             false => self.decide_end_without_epoch_bump(request),
         };
-        let answer = decided.and_then(|decided| match decided {
+        let response = decided.and_then(|decided| match decided {
             EndAction::AlreadyComplete(producer) => Ok(TransactionSuccess::with_producer(producer)),
             EndAction::Prepare { next_id } => {
-                let known = self.by_id.get(&request.id);
-                let known = known.ok_or(TransactionError::InvalidProducerIdMapping)?;
+                let transaction = self.by_id.get(&request.id);
+                let transaction = transaction.ok_or(TransactionError::InvalidProducerIdMapping)?;
                 let version = request.version;
                 let state = if request.is_commit {
                     State::PrepareCommit
                 } else {
                     State::PrepareAbort
                 };
-                let next = known.prepared(state, version, next_id, step.now.wall);
+                let next = transaction.prepared(state, version, next_id, step.now.wall);
                 let producer = match version.bumps_epoch() {
                     true => next.producer_after_end(),
                     false => Producer::NONE,
                 };
-                step.append(vec![self.record(&request.id, Some(next))]);
+                step.append(vec![self.build_record(&request.id, Some(next))]);
                 Ok(TransactionSuccess::with_producer(producer))
             }
         });
-        step.respond(ticket, answer);
+        step.respond(ticket, response);
     }
 
     /// Validates EndTxn for clients without epoch bumps. Consecutive transactions share an epoch,
@@ -262,10 +267,10 @@ impl Transactions {
         &self,
         request: &EndTransaction,
     ) -> Result<EndAction, TransactionError> {
-        let known = self.by_id.get(&request.id);
-        let known = known.ok_or(TransactionError::InvalidProducerIdMapping)?;
-        check_producer(known, request.producer)?;
-        match (known.state, request.is_commit) {
+        let transaction = self.by_id.get(&request.id);
+        let transaction = transaction.ok_or(TransactionError::InvalidProducerIdMapping)?;
+        check_producer(transaction, request.producer)?;
+        match (transaction.state, request.is_commit) {
             (State::Ongoing, _) => Ok(EndAction::Prepare { next_id: None }),
             (State::PrepareCommit | State::PrepareAbort, _) => {
                 Err(TransactionError::ConcurrentTransactions)
@@ -280,26 +285,27 @@ impl Transactions {
     /// Validates EndTxn for clients whose epoch is bumped after every transaction. A request with
     /// the previous epoch is a retry.
     fn decide_end(&mut self, request: &EndTransaction) -> Result<EndAction, TransactionError> {
-        let known = self.by_id.get(&request.id).cloned();
-        let known = known.ok_or(TransactionError::InvalidProducerIdMapping)?;
-        if known.state.is_ending() {
+        let transaction = self.by_id.get(&request.id).cloned();
+        let transaction = transaction.ok_or(TransactionError::InvalidProducerIdMapping)?;
+        if transaction.state.is_ending() {
             return Err(TransactionError::ConcurrentTransactions);
         }
-        let (asked, current) = (request.producer, known.producer);
-        let is_repeated_after_new_id =
-            asked.id == known.previous_id && asked.epoch.0 == i16::MAX - 1 && current.epoch.0 == 0;
-        if asked.id != current.id && !is_repeated_after_new_id {
+        let (requested, current) = (request.producer, transaction.producer);
+        let is_retry_after_new_id = requested.id == transaction.previous_id
+            && requested.epoch.0 == i16::MAX - 1
+            && current.epoch.0 == 0;
+        if requested.id != current.id && !is_retry_after_new_id {
             return Err(TransactionError::InvalidProducerIdMapping);
         }
         // If the last transaction did not bump the epoch, the current epoch belongs to a different
         // producer.
-        let is_repeated = known.client_version.bumps_epoch()
-            && (is_repeated_after_new_id
-                || i32::from(current.epoch.0) == i32::from(asked.epoch.0) + 1);
-        if asked.epoch != current.epoch && !(is_repeated && known.state.has_ended()) {
+        let is_retry = transaction.client_version.bumps_epoch()
+            && (is_retry_after_new_id
+                || i32::from(current.epoch.0) == i32::from(requested.epoch.0) + 1);
+        if requested.epoch != current.epoch && !(is_retry && transaction.state.has_ended()) {
             return Err(TransactionError::ProducerFenced);
         }
-        match (known.state, request.is_commit, is_repeated) {
+        match (transaction.state, request.is_commit, is_retry) {
             (State::CompleteCommit, true, true) | (State::CompleteAbort, false, true) => {
                 Ok(EndAction::AlreadyComplete(current))
             }
@@ -332,10 +338,10 @@ enum EndAction {
     Prepare { next_id: Option<ProducerId> },
 }
 
-fn check_producer(known: &Transaction, asked: Producer) -> Result<(), TransactionError> {
-    if known.producer.id != asked.id {
+fn check_producer(transaction: &Transaction, requested: Producer) -> Result<(), TransactionError> {
+    if transaction.producer.id != requested.id {
         Err(TransactionError::InvalidProducerIdMapping)
-    } else if known.producer.epoch != asked.epoch {
+    } else if transaction.producer.epoch != requested.epoch {
         Err(TransactionError::ProducerFenced)
     } else {
         Ok(())
@@ -344,8 +350,7 @@ fn check_producer(known: &Transaction, asked: Producer) -> Result<(), Transactio
 
 impl Transactions {
     /// Applies marker results and completes the transactions whose markers are all written.
-    // RENAME markers_written on_marker_results
-    pub fn markers_written(&mut self, results: &[MarkerResult], step: &mut Step<'_, Self>) {
+    pub fn on_marker_results(&mut self, results: &[MarkerResult], step: &mut Step<'_, Self>) {
         let now = step.now.instant;
         let complete = results
             .iter()
@@ -361,8 +366,11 @@ impl Transactions {
     ) {
         let now = step.now.wall;
         let ending = ids.filter_map(|id| {
-            let known = self.by_id.get(id).filter(|known| known.state.is_ending())?;
-            Some(self.record(id, Some(known.completed(now))))
+            let transaction = self
+                .by_id
+                .get(id)
+                .filter(|transaction| transaction.state.is_ending())?;
+            Some(self.build_record(id, Some(transaction.completed(now))))
         });
         step.append(ending.collect());
     }
@@ -375,9 +383,12 @@ impl Transactions {
     ) {
         let mut without_partitions = Vec::new();
         for id in ids {
-            let known = self.by_id.get(id).filter(|known| known.state.is_ending());
-            if let Some(known) = known
-                && !self.completions.begin(id, known)
+            let transaction = self
+                .by_id
+                .get(id)
+                .filter(|transaction| transaction.state.is_ending());
+            if let Some(transaction) = transaction
+                && !self.completions.begin(id, transaction)
             {
                 without_partitions.push(id);
             }
@@ -412,7 +423,7 @@ impl Transactions {
                 other => others.push((ticket, other)),
             }
         }
-        self.add_for_all(&tickets, &merged, step);
+        self.add_partitions_and_respond(&tickets, &merged, step);
         reject_parked(others.into_iter(), step);
     }
 
@@ -421,42 +432,48 @@ impl Transactions {
         let now = step.now.wall;
         let ongoing = self.ongoing.iter();
         let overdue = ongoing.filter_map(|id| {
-            let known = self.by_id.get(id).filter(|known| known.is_overdue(now))?;
-            Some((id.clone(), Arc::clone(known)))
+            let transaction = self
+                .by_id
+                .get(id)
+                .filter(|transaction| transaction.is_overdue(now))?;
+            Some((id.clone(), Arc::clone(transaction)))
         });
         let overdue: Vec<_> = overdue.collect();
-        for (id, known) in overdue {
+        for (id, transaction) in overdue {
             // If no producer ID is available, try again at the next check.
-            if let Ok(next) = self.fence(&known, now) {
+            if let Ok(next) = self.fence(&transaction, now) {
                 // A parked request could otherwise resume before this record is written.
                 reject_parked(self.parked.take(&id).into_iter(), step);
                 // Each abort gets its own batch, because these records list all partitions and can
                 // be large.
-                step.append(vec![self.record(&id, Some(next))]);
+                step.append(vec![self.build_record(&id, Some(next))]);
             }
         }
     }
 
     fn fence(
         &mut self,
-        known: &Transaction,
+        transaction: &Transaction,
         now: Timestamp,
     ) -> Result<Transaction, TransactionError> {
-        let needs_id = self.version.bumps_epoch() && known.producer.is_exhausted();
+        let needs_id = self.version.bumps_epoch() && transaction.producer.is_exhausted();
         let next_id = needs_id.then(|| self.take_id()).transpose()?;
-        Ok(known.fenced(self.version, next_id, now))
+        Ok(transaction.fenced(self.version, next_id, now))
     }
 
     /// Deletes transactional IDs that have been unused for `transactional.id.expiration.ms`.
     fn expire(&mut self, step: &mut Step<'_, Self>) {
         let expiration = i64::try_from(self.settings.expiration.as_millis()).unwrap_or(i64::MAX);
         let unused_since = step.now.wall.0.saturating_sub(expiration);
-        let is_expired = |known: &Transaction| {
-            let is_open = known.state == State::Ongoing || known.state.is_ending();
-            !is_open && known.updated.0 <= unused_since
+        let is_expired = |transaction: &Transaction| {
+            let is_open = transaction.state == State::Ongoing || transaction.state.is_ending();
+            !is_open && transaction.updated.0 <= unused_since
         };
-        let expired = self.by_id.iter().filter(|(_, known)| is_expired(known));
-        let expired: Vec<_> = expired.map(|(id, _)| self.record(id, None)).collect();
+        let expired = self
+            .by_id
+            .iter()
+            .filter(|(_, transaction)| is_expired(transaction));
+        let expired: Vec<_> = expired.map(|(id, _)| self.build_record(id, None)).collect();
         for record in &expired {
             reject_parked(self.parked.take(&record.id).into_iter(), step);
         }
@@ -469,8 +486,7 @@ impl Transactions {
         self.ids.next().ok_or(TransactionError::NoProducerId)
     }
 
-    // RENAME record build_record
-    fn record(&self, id: &TransactionalId, value: Option<Transaction>) -> TransactionRecord {
+    fn build_record(&self, id: &TransactionalId, value: Option<Transaction>) -> TransactionRecord {
         TransactionRecord {
             id: id.clone(),
             value: value.map(Arc::new),
@@ -512,11 +528,13 @@ impl Shard for Transactions {
         self.queue_markers(all.iter(), step);
     }
 
-    // RENAME local never deadline_if
     fn next_deadline(&self) -> Instant {
-        let never = |is_needed: bool, at| if is_needed { at } else { Instant::NEVER };
-        never(!self.ongoing.is_empty(), self.next_timeout_check)
-            .min(never(!self.by_id.is_empty(), self.next_expiration_check))
+        let deadline_if = |is_needed: bool, at| if is_needed { at } else { Instant::NEVER };
+        deadline_if(!self.ongoing.is_empty(), self.next_timeout_check)
+            .min(deadline_if(
+                !self.by_id.is_empty(),
+                self.next_expiration_check,
+            ))
             .min(self.completions.next_deadline())
             .min(self.parked.next_deadline())
     }
@@ -553,15 +571,15 @@ impl Shard for Transactions {
     fn on_write_failed(
         &mut self,
         records: &[TransactionRecord],
-        why: WriteFailure,
+        failure: WriteFailure,
         step: &mut Step<'_, Self>,
     ) {
-        if why == WriteFailure::TimedOut {
+        if failure == WriteFailure::TimedOut {
             return;
         }
         // The batch may exceed `max.message.bytes`. Its records belong to different transactional
         // ids, so they need not be written atomically.
-        if why == WriteFailure::Rejected && records.len() > 1 {
+        if failure == WriteFailure::Rejected && records.len() > 1 {
             for half in records.chunks(records.len().div_ceil(2)) {
                 step.append(half.to_vec());
             }
@@ -572,9 +590,10 @@ impl Shard for Transactions {
             if self
                 .by_id
                 .get(&record.id)
-                .is_some_and(|known| known.state.is_ending())
+                .is_some_and(|transaction| transaction.state.is_ending())
             {
-                self.completions.record_later(step.now.instant, &record.id);
+                self.completions
+                    .schedule_record_retry(step.now.instant, &record.id);
             }
         }
     }
@@ -585,13 +604,7 @@ impl Shard for Transactions {
         }
     }
 
-    fn error_response(_: &TransactionResult, why: WriteFailure) -> TransactionResult {
-        Err(why.into())
+    fn error_response(_: &TransactionResult, failure: WriteFailure) -> TransactionResult {
+        Err(failure.into())
     }
 }
-// RENAME all known transaction
-// RENAME all answer response
-// RENAME all asked requested
-// RENAME all why failure
-// RENAME all is_repeated is_retry
-// RENAME all is_repeated_after_new_id is_retry_after_new_id

@@ -153,7 +153,7 @@ pub fn decide_incremental_alter_configs(
     alterations: &[ConfigAlteration<ConfigOperation>],
     options: AlterOptions,
 ) -> Decision<AlterConfigResults> {
-    decide(cluster, alterations, options, incremental_values)
+    decide_alterations(cluster, alterations, options, incremental_values)
 }
 
 /// Handles AlterConfigs, which replaces each resource's whole configuration and deletes the keys
@@ -163,7 +163,7 @@ pub fn decide_alter_configs(
     alterations: &[ConfigAlteration<Option<String>>],
     options: AlterOptions,
 ) -> Decision<AlterConfigResults> {
-    decide(cluster, alterations, options, |_, current, keys| {
+    decide_alterations(cluster, alterations, options, |_, current, keys| {
         replacing_values(current, keys)
     })
 }
@@ -213,9 +213,7 @@ pub fn needs_broker_validation(current: &Config, values: &NewValues) -> bool {
         && (altered.any(|(_, value)| value.is_some()) || kept.any(|key| is_security(key)))
 }
 
-// RENAME local minimum min_isr_changes
-// RENAME decide decide_alterations
-fn decide<Operation>(
+fn decide_alterations<Operation>(
     cluster: Cluster<'_>,
     alterations: &[ConfigAlteration<Operation>],
     options: AlterOptions,
@@ -226,21 +224,21 @@ fn decide<Operation>(
     ) -> Result<NewValues, AlterConfigError>,
 ) -> Decision<AlterConfigResults> {
     let mut records = Vec::new();
-    let mut minimum = Vec::new();
-    let none = Config::new();
+    let mut min_isr_changes = Vec::new();
+    let empty_config = Config::new();
     let alter = |alteration: &ConfigAlteration<Operation>, records: &mut Vec<Record>| {
         let resource = &alteration.resource;
-        let twice = alterations
+        let is_duplicate = alterations
             .iter()
             .filter(|other| other.resource == *resource)
             .count()
             > 1;
-        if twice {
+        if is_duplicate {
             return Err(AlterConfigError::DuplicateResource);
         }
         check_resource(cluster.image, resource)?;
         check_keys(&alteration.keys)?;
-        let current = cluster.image.config(resource).unwrap_or(&none);
+        let current = cluster.image.config(resource).unwrap_or(&empty_config);
         let values = new_values(resource, current, &alteration.keys)?;
         check_values(cluster.image, resource, current, &values)?;
         let is_broker = resource.resource_type == ConfigResourceType::BROKER;
@@ -256,17 +254,17 @@ fn decide<Operation>(
             .find(|(key, _)| key == MIN_IN_SYNC_REPLICAS)
             .map(|(_, value)| value))
     };
-    let mut answers = Vec::with_capacity(alterations.len());
+    let mut results = Vec::with_capacity(alterations.len());
     for alteration in alterations {
-        answers.push(alter(alteration, &mut records).map(|changed| {
-            minimum.extend(changed.map(|value| (alteration.resource.clone(), value)));
+        results.push(alter(alteration, &mut records).map(|changed| {
+            min_isr_changes.extend(changed.map(|value| (alteration.resource.clone(), value)));
         }));
     }
-    clear_eligible_leaders(cluster, &minimum, &mut records);
+    clear_eligible_leaders(cluster, &min_isr_changes, &mut records);
     if options.validate_only {
         records.clear();
     }
-    Decision::atomic(records, answers)
+    Decision::atomic(records, results)
 }
 
 fn check_resource(image: &Image, resource: &ConfigResource) -> Result<(), AlterConfigError> {
@@ -308,7 +306,7 @@ fn new_value(
         ConfigOperation::Append(entries) => (entries, true),
         ConfigOperation::Subtract(entries) => (entries, false),
     };
-    let setting = setting(resource, key);
+    let setting = find_setting(resource, key);
     if setting.is_none_or(|setting| setting.kind != Kind::List) {
         return Err(AlterConfigError::NotAList(key.to_owned()));
     }
@@ -325,10 +323,10 @@ fn new_value(
     };
     let mut list = parts(current);
     for entry in parts(entries) {
-        match (append, list.iter().position(|known| *known == entry)) {
+        match (append, list.iter().position(|existing| *existing == entry)) {
             (true, None) => list.push(entry),
-            (false, Some(place)) => {
-                list.remove(place);
+            (false, Some(index)) => {
+                list.remove(index);
             }
             _ => {}
         }
@@ -336,15 +334,13 @@ fn new_value(
     Ok(Some(list.join(",")))
 }
 
-// RENAME setting find_setting
-fn setting(resource: &ConfigResource, key: &str) -> Option<&'static Setting> {
+fn find_setting(resource: &ConfigResource, key: &str) -> Option<&'static Setting> {
     match resource.resource_type {
         ConfigResourceType::TOPIC => settings::topic_setting(key),
         _ => settings::broker_setting(key),
     }
 }
 
-// RENAME local minimum min_isr
 fn check_values(
     image: &Image,
     resource: &ConfigResource,
@@ -371,8 +367,8 @@ fn check_values(
         checked.map_err(AlterConfigError::Invalid)?;
     }
     // Like Kafka, check this only after all values have been validated.
-    let minimum = values.get(MIN_IN_SYNC_REPLICAS);
-    match minimum.filter(|_| !is_topic && image.eligible_leader_replicas_enabled()) {
+    let min_isr = values.get(MIN_IN_SYNC_REPLICAS);
+    match min_isr.filter(|_| !is_topic && image.eligible_leader_replicas_enabled()) {
         Some(_) if !all_brokers => return Err(AlterConfigError::BrokerLevelMinIsr),
         Some(None) => return Err(AlterConfigError::ClusterMinIsrRemoved),
         _ => {}
@@ -395,13 +391,13 @@ fn check_values(
 
 fn changed_records(resource: &ConfigResource, current: &Config, values: &NewValues) -> Vec<Record> {
     // Brokers reload files such as key stores even if the value is unchanged.
-    let always = resource.resource_type == ConfigResourceType::BROKER;
+    let write_unchanged = resource.resource_type == ConfigResourceType::BROKER;
     let differs = |key: &str, value: &Option<String>| {
         current.get(key).map(|value| &**value) != value.as_deref()
     };
     values
         .iter()
-        .filter(|(key, value)| always || differs(key, value))
+        .filter(|(key, value)| write_unchanged || differs(key, value))
         .map(|(key, value)| {
             ConfigRecord {
                 resource_type: resource.resource_type.0,
@@ -416,48 +412,46 @@ fn changed_records(resource: &ConfigResource, current: &Config, values: &NewValu
 
 /// Clears the ELR of partitions whose ISR satisfies the new `min.insync.replicas`. Those partitions
 /// can now commit records that the ELR members lack, so this must be part of the same decision.
-// RENAME local minimum min_isr_changes
-// RENAME local number parse
 fn clear_eligible_leaders(
     cluster: Cluster<'_>,
-    minimum: &[(ConfigResource, Option<String>)],
+    min_isr_changes: &[(ConfigResource, Option<String>)],
     records: &mut Vec<Record>,
 ) {
-    if minimum.is_empty() || !cluster.image.eligible_leader_replicas_enabled() {
+    if min_isr_changes.is_empty() || !cluster.image.eligible_leader_replicas_enabled() {
         return;
     }
     let altered = |resource: &ConfigResource| {
-        minimum
+        min_isr_changes
             .iter()
             .find(|(altered, _)| altered == resource)
             .map(|(_, value)| value.as_deref())
     };
-    let number = |value: Option<&str>| value.and_then(|value| value.trim().parse::<usize>().ok());
+    let parse = |value: Option<&str>| value.and_then(|value| value.trim().parse::<usize>().ok());
     let all_brokers = ConfigResource::all_brokers();
-    let of_cluster = match altered(&all_brokers) {
-        Some(value) => number(value),
+    let cluster_min_isr = match altered(&all_brokers) {
+        Some(value) => parse(value),
         None => {
             let value = cluster
                 .image
                 .config(&all_brokers)
                 .and_then(|config| config.get(MIN_IN_SYNC_REPLICAS));
-            number(value.map(|value: &Arc<str>| &**value))
+            parse(value.map(|value: &Arc<str>| &**value))
         }
     };
     for topic in cluster.image.topics().iter() {
         let resource = ConfigResource::topic(topic.name.as_str());
-        let own = match altered(&resource) {
-            Some(value) => number(value),
+        let topic_min_isr = match altered(&resource) {
+            Some(value) => parse(value),
             None => {
                 let value = cluster
                     .image
                     .config(&resource)
                     .and_then(|config| config.get(MIN_IN_SYNC_REPLICAS));
-                number(value.map(|value| &**value))
+                parse(value.map(|value| &**value))
             }
         };
-        let min_in_sync_replicas = own
-            .or(of_cluster)
+        let min_in_sync_replicas = topic_min_isr
+            .or(cluster_min_isr)
             .unwrap_or_else(|| cluster.static_min_in_sync_replicas());
         let policy = TopicPolicy {
             min_in_sync_replicas,
@@ -472,11 +466,3 @@ fn clear_eligible_leaders(
         }
     }
 }
-// RENAME all answers results
-// RENAME all twice is_duplicate
-// RENAME all none empty_config
-// RENAME all known existing
-// RENAME all place index
-// RENAME all of_cluster cluster_min_isr
-// RENAME all own topic_min_isr
-// RENAME all always write_unchanged

@@ -13,8 +13,7 @@ use crate::policy::Cluster;
 
 /// The only principal type that can hold tokens, because token authentication always yields a
 /// `User` principal.
-// RENAME USER USER_PRINCIPAL_TYPE
-const USER: &str = "User";
+const USER_PRINCIPAL_TYPE: &str = "User";
 
 /// A request to create a delegation token.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -71,7 +70,7 @@ pub fn decide_create_delegation_token(
     now: Timestamp,
 ) -> Decision<Result<DelegationTokenRecord, DelegationTokenError>> {
     let mut users = request.renewers.iter().chain([&request.owner]);
-    if users.any(|user| &*user.kind != USER) {
+    if users.any(|user| &*user.kind != USER_PRINCIPAL_TYPE) {
         return Decision::no_change(Err(DelegationTokenError::NotUser));
     }
     let config = match require_enabled(cluster, config) {
@@ -80,7 +79,7 @@ pub fn decide_create_delegation_token(
     };
     let lifetime_ms = match request.lifetime_ms {
         ..=0 => config.lifetime_ms_max,
-        wanted => wanted.min(config.lifetime_ms_max),
+        requested_ms => requested_ms.min(config.lifetime_ms_max),
     };
     let max_timestamp = now.0.saturating_add(lifetime_ms);
     let token = DelegationTokenRecord {
@@ -133,14 +132,14 @@ pub fn is_expired(token: &DelegationTokenRecord, now: Timestamp) -> bool {
 /// Sets a token's expiry time, capped at its maximum lifetime.
 fn set_expiry(
     token: &DelegationTokenRecord,
-    end: i64,
+    expiry_ms: i64,
 ) -> Decision<Result<i64, DelegationTokenError>> {
-    let end = end.min(token.max_timestamp);
+    let expiry_ms = expiry_ms.min(token.max_timestamp);
     let changed = DelegationTokenRecord {
-        expiration_timestamp: end,
+        expiration_timestamp: expiry_ms,
         ..token.clone()
     };
-    Decision::atomic(vec![changed.into()], Ok(end))
+    Decision::atomic(vec![changed.into()], Ok(expiry_ms))
 }
 
 /// Renews a token for `period_ms`, at most for the configured expiry time. The outcome is the new
@@ -157,11 +156,11 @@ pub fn decide_renew_delegation_token(
         Ok((token, _)) if is_expired(token, now) => {
             Decision::no_change(Err(DelegationTokenError::Expired))
         }
-        Ok((token, most)) => {
+        Ok((token, max_period_ms)) => {
             let period_ms = if period_ms > 0 {
-                most.min(period_ms)
+                max_period_ms.min(period_ms)
             } else {
-                most
+                max_period_ms
             };
             set_expiry(token, now.0.saturating_add(period_ms))
         }
@@ -203,6 +202,3 @@ pub fn decide_remove_expired_delegation_tokens(
     let count = records.len();
     Decision::splittable(records, count)
 }
-// RENAME all wanted requested_ms
-// RENAME all most max_period_ms
-// RENAME all end expiry_ms

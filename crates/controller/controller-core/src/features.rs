@@ -73,7 +73,7 @@ pub(crate) fn bootstrap_records(cluster: Cluster<'_>) -> Vec<Record> {
     };
     let configured = cluster.image.config(&ConfigResource::all_brokers());
     let is_set = configured.is_some_and(|config| config.contains_key(MIN_IN_SYNC_REPLICAS));
-    let needs_minimum = level_of(ELIGIBLE_LEADER_REPLICAS_VERSION) > 0 && !is_set;
+    let needs_min_isr = level_of(ELIGIBLE_LEADER_REPLICAS_VERSION) > 0 && !is_set;
     let in_transaction =
         MetadataVersion(level_of(METADATA_VERSION)) >= MetadataVersion::TRANSACTIONS;
     let mut records: Vec<Record> = Vec::new();
@@ -88,7 +88,7 @@ pub(crate) fn bootstrap_records(cluster: Cluster<'_>) -> Vec<Record> {
             feature_level,
         })
     }));
-    records.extend(needs_minimum.then(|| min_isr_record(cluster.settings)));
+    records.extend(needs_min_isr.then(|| min_isr_record(cluster.settings)));
     let users = cluster.settings.formatted_users.iter();
     records.extend(users.cloned().map(Record::from));
     if in_transaction {
@@ -171,11 +171,11 @@ impl fmt::Display for UpdateFeaturesError {
             Self::Unsupported {
                 feature,
                 level,
-                reason: why,
+                reason,
             } => {
                 write!(
                     f,
-                    "Invalid update version {level} for feature {feature}. {why}"
+                    "Invalid update version {level} for feature {feature}. {reason}"
                 )
             }
             Self::WrongDirection {
@@ -232,10 +232,10 @@ pub fn decide_update_features(
     validate_only: bool,
 ) -> Result<Decision<()>, UpdateFeaturesError> {
     let mut records: Vec<Record> = Vec::new();
-    for (place, update) in updates.iter().enumerate() {
+    for (index, update) in updates.iter().enumerate() {
         if updates
             .iter()
-            .take(place)
+            .take(index)
             .any(|earlier| earlier.feature == update.feature)
         {
             return Err(UpdateFeaturesError::DuplicateFeature(
@@ -256,9 +256,9 @@ pub fn decide_update_features(
             .into(),
         );
         let all_brokers = cluster.image.config(&ConfigResource::all_brokers());
-        let has_minimum =
+        let has_min_isr =
             all_brokers.is_some_and(|config| config.contains_key(MIN_IN_SYNC_REPLICAS));
-        if update.feature == ELIGIBLE_LEADER_REPLICAS_VERSION && update.level > 0 && !has_minimum {
+        if update.feature == ELIGIBLE_LEADER_REPLICAS_VERSION && update.level > 0 && !has_min_isr {
             records.push(min_isr_record(cluster.settings));
         }
     }
@@ -283,9 +283,9 @@ fn check_metadata_version(
             false => Ok(()),
         };
     }
-    let mut together = updates.iter();
-    let together = together.find(|it| it.feature == METADATA_VERSION);
-    let metadata_version = together.map_or(current, |it| MetadataVersion(it.level));
+    let mut version_update = updates.iter();
+    let version_update = version_update.find(|it| it.feature == METADATA_VERSION);
+    let metadata_version = version_update.map_or(current, |it| MetadataVersion(it.level));
     let is_eligible_leaders = update.feature == ELIGIBLE_LEADER_REPLICAS_VERSION;
     if is_eligible_leaders
         && update.level > 0
@@ -317,8 +317,8 @@ fn check_update(cluster: Cluster<'_>, update: &FeatureUpdate) -> Result<(), Upda
             level,
         });
     }
-    let unmentioned = FeatureRange { min: 0, max: 0 };
-    let own = supported_features().get(feature.as_str()).copied();
+    let default_range = FeatureRange { min: 0, max: 0 };
+    let local_range = supported_features().get(feature.as_str()).copied();
     let brokers = cluster
         .image
         .brokers()
@@ -328,15 +328,20 @@ fn check_update(cluster: Cluster<'_>, update: &FeatureUpdate) -> Result<(), Upda
     let controllers = controllers.map(|node| (format!("Controller {}", node.id), &node.features));
     let nodes = brokers
         .chain(controllers)
-        .map(|(who, features)| (who, features.get(feature.as_str()).copied()));
-    for (who, range) in std::iter::once(("This controller".to_owned(), own)).chain(nodes) {
-        let range = range.unwrap_or(unmentioned);
+        .map(|(node_name, features)| (node_name, features.get(feature.as_str()).copied()));
+    for (node_name, range) in
+        std::iter::once(("This controller".to_owned(), local_range)).chain(nodes)
+    {
+        let range = range.unwrap_or(default_range);
         if !range.contains(level) {
-            let why = format!("{who} only supports versions {}-{}", range.min, range.max);
+            let reason = format!(
+                "{node_name} only supports versions {}-{}",
+                range.min, range.max
+            );
             return Err(UpdateFeaturesError::Unsupported {
                 feature,
                 level,
-                reason: why,
+                reason,
             });
         }
     }
@@ -352,11 +357,3 @@ fn check_update(cluster: Cluster<'_>, update: &FeatureUpdate) -> Result<(), Upda
         None => Ok(()),
     }
 }
-// RENAME all place index
-// RENAME all together version_update
-// RENAME all unmentioned default_range
-// RENAME all own local_range
-// RENAME all who node_name
-// RENAME all why reason
-// RENAME all has_minimum has_min_isr
-// RENAME all needs_minimum needs_min_isr

@@ -70,7 +70,7 @@ pub use partitions::sweep::{
 };
 pub use policy::{Cluster, ClusterSettings};
 pub use producer_ids::{
-    AllocateProducerIdsError, PRODUCER_ID_BLOCK, ProducerIdBlock, decide_allocate_producer_ids,
+    AllocateProducerIdsError, PRODUCER_ID_BLOCK_SIZE, ProducerIdBlock, decide_allocate_producer_ids,
 };
 pub use scram::{
     AlterScramError, AlterScramResults, SaltedPassword, ScramAlteration,

@@ -62,9 +62,8 @@ pub(crate) struct TopicPolicy {
 impl<'a> Cluster<'a> {
     /// Looks up a dynamic value for a topic: first the topic's override, then this node's, then the
     /// cluster-wide default.
-    // RENAME topic_value dynamic_topic_config
-    fn topic_value(&self, topic: &str, key: &str) -> Option<&'a str> {
-        let own = self
+    fn dynamic_topic_config(&self, topic: &str, key: &str) -> Option<&'a str> {
+        let configured = self
             .image
             .topic_config(topic)
             .and_then(|config| config.get(key));
@@ -72,8 +71,8 @@ impl<'a> Cluster<'a> {
             ConfigResource::broker(self.settings.node),
             ConfigResource::all_brokers(),
         ];
-        let of_brokers = || levels.iter().find_map(|it| self.image.config(it)?.get(key));
-        let value = own.or_else(of_brokers);
+        let broker_value = || levels.iter().find_map(|it| self.image.config(it)?.get(key));
+        let value = configured.or_else(broker_value);
         value.map(|value| &**value)
     }
 
@@ -81,9 +80,9 @@ impl<'a> Cluster<'a> {
     pub(crate) fn topic_policy(&self, topic: &Topic) -> TopicPolicy {
         let name = topic.name.as_str();
         let min = self
-            .topic_value(name, MIN_IN_SYNC_REPLICAS)
+            .dynamic_topic_config(name, MIN_IN_SYNC_REPLICAS)
             .and_then(|value| value.trim().parse().ok());
-        let unclean = self.topic_value(name, UNCLEAN_LEADER_ELECTION);
+        let unclean = self.dynamic_topic_config(name, UNCLEAN_LEADER_ELECTION);
         TopicPolicy {
             min_in_sync_replicas: min.unwrap_or_else(|| self.static_min_in_sync_replicas()),
             unclean_leader_election: match unclean {
@@ -95,11 +94,11 @@ impl<'a> Cluster<'a> {
 
     /// Returns the `min.insync.replicas` that applies if there is no dynamic value.
     pub(crate) fn static_min_in_sync_replicas(&self) -> usize {
-        let own = self
+        let configured = self
             .settings
             .min_in_sync_replicas
             .and_then(|min| usize::try_from(min).ok());
-        own.unwrap_or(MIN_IN_SYNC_REPLICAS_DEFAULT)
+        configured.unwrap_or(MIN_IN_SYNC_REPLICAS_DEFAULT)
     }
 
     /// Returns whether `replica` is available for leadership: its broker is registered, unfenced
@@ -127,5 +126,3 @@ impl<'a> Cluster<'a> {
             })
     }
 }
-// RENAME all own configured
-// RENAME all of_brokers broker_value

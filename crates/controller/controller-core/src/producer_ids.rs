@@ -7,8 +7,7 @@ use crate::brokers::{StaleBrokerEpoch, check_broker_epoch};
 use crate::decision::Decision;
 use crate::policy::Cluster;
 
-// RENAME PRODUCER_ID_BLOCK PRODUCER_ID_BLOCK_SIZE
-pub const PRODUCER_ID_BLOCK: i64 = 1_000;
+pub const PRODUCER_ID_BLOCK_SIZE: i64 = 1_000;
 
 /// A range of unused producer IDs, reserved for one broker.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -42,7 +41,7 @@ pub fn decide_allocate_producer_ids(
     let first = cluster.image.next_producer_id();
     let next_producer_id = first
         .0
-        .checked_add(PRODUCER_ID_BLOCK)
+        .checked_add(PRODUCER_ID_BLOCK_SIZE)
         .ok_or(AllocateProducerIdsError::Exhausted(first))?;
     let record = ProducerIdsRecord {
         broker_id: broker.0,

@@ -68,21 +68,23 @@ pub fn decide_alter_scram_credentials(
             // Report the user's first error.
             Some(Err(_)) => continue,
             Some(Ok(_)) => Err(AlterScramError::DuplicateUser),
-            None => record(cluster, alteration),
+            None => credential_record(cluster, alteration),
         };
         decided.insert(alteration.user.clone(), record);
     }
     let mut records = Vec::new();
-    let answers = decided.into_iter().map(|(user, record)| {
-        let answer = record.map(|record| records.push(record));
-        (user, answer)
+    let results = decided.into_iter().map(|(user, record)| {
+        let result = record.map(|record| records.push(record));
+        (user, result)
     });
-    let answers = answers.collect();
-    Decision::atomic(records, answers)
+    let results = results.collect();
+    Decision::atomic(records, results)
 }
 
-// RENAME record credential_record
-fn record(cluster: Cluster<'_>, alteration: &ScramAlteration) -> Result<Record, AlterScramError> {
+fn credential_record(
+    cluster: Cluster<'_>,
+    alteration: &ScramAlteration,
+) -> Result<Record, AlterScramError> {
     let ScramAlteration {
         user,
         mechanism,
@@ -96,9 +98,9 @@ fn record(cluster: Cluster<'_>, alteration: &ScramAlteration) -> Result<Record, 
     }
     let hash = Hash::from_number(*mechanism).ok_or(AlterScramError::UnknownMechanism)?;
     let Some(password) = password else {
-        let known = &cluster.image.security_and_quotas().scram_credentials;
+        let credentials = &cluster.image.security_and_quotas().scram_credentials;
         let key: (Arc<str>, i8) = (user.as_str().into(), *mechanism);
-        return match known.get(&key) {
+        return match credentials.get(&key) {
             Some(_) => Ok(RemoveUserScramCredentialRecord {
                 name: user.as_str().into(),
                 mechanism: *mechanism,
@@ -126,6 +128,3 @@ fn record(cluster: Cluster<'_>, alteration: &ScramAlteration) -> Result<Record, 
     }
     .into())
 }
-// RENAME all answers results
-// RENAME all answer result
-// RENAME all known credentials

@@ -63,27 +63,27 @@ fn describe(record: &Record, before: &Image, after: &Image) -> Option<Change> {
         }
         Record::Partition(record) => added_partitions(record, before, after)?,
         Record::PartitionChange(record) => partition_change(record, before, after)?,
-        Record::Config(record) => config(record),
-        Record::ClientQuota(record) => quota(record),
-        Record::AccessControlEntry(record) => acl("create_acl", record),
-        Record::RemoveAccessControlEntry(record) => acl(
+        Record::Config(record) => describe_config_change(record),
+        Record::ClientQuota(record) => describe_quota_change(record),
+        Record::AccessControlEntry(record) => describe_acl_change("create_acl", record),
+        Record::RemoveAccessControlEntry(record) => describe_acl_change(
             "delete_acl",
             security.access_control_entries.get(&record.id)?,
         ),
         Record::UserScramCredential(record) => {
-            credential("set_credential", &record.name, record.mechanism)
+            describe_credential_change("set_credential", &record.name, record.mechanism)
         }
         Record::RemoveUserScramCredential(record) => {
-            credential("delete_credential", &record.name, record.mechanism)
+            describe_credential_change("delete_credential", &record.name, record.mechanism)
         }
         Record::DelegationToken(record) => {
             let action = match security.delegation_tokens.get(record.token_id.as_str()) {
                 Some(_) => "set_token_expiry",
                 None => "create_token",
             };
-            token(action, record).with("expiry_ms", record.expiration_timestamp)
+            describe_token_change(action, record).with("expiry_ms", record.expiration_timestamp)
         }
-        Record::RemoveDelegationToken(record) => token(
+        Record::RemoveDelegationToken(record) => describe_token_change(
             "delete_token",
             security.delegation_tokens.get(record.token_id.as_str())?,
         ),
@@ -150,8 +150,7 @@ fn partition_change(
     (old.leader != new.leader).then(|| change("change_leader").with("leader", new.leader))
 }
 
-// RENAME config describe_config_change
-fn config(record: &ConfigRecord) -> Change {
+fn describe_config_change(record: &ConfigRecord) -> Change {
     let resource_type = match ConfigResourceType(record.resource_type) {
         ConfigResourceType::TOPIC => ResourceType::Topic.name(),
         ConfigResourceType::GROUP => ResourceType::Group.name(),
@@ -166,8 +165,7 @@ fn config(record: &ConfigRecord) -> Change {
     Change::new(action, resource_type, &record.resource_name).with("setting", &record.name)
 }
 
-// RENAME quota describe_quota_change
-fn quota(record: &ClientQuotaRecord) -> Change {
+fn describe_quota_change(record: &ClientQuotaRecord) -> Change {
     let parts = record.entity.iter().map(|part| {
         let name = part.entity_name.as_deref().unwrap_or("*");
         (part.entity_type.as_str(), name)
@@ -182,8 +180,7 @@ fn quota(record: &ClientQuotaRecord) -> Change {
         .with("setting", &record.key)
 }
 
-// RENAME acl describe_acl_change
-fn acl(action: &'static str, entry: &AccessControlEntryRecord) -> Change {
+fn describe_acl_change(action: &'static str, entry: &AccessControlEntryRecord) -> Change {
     let resource_type =
         ResourceType::from_number(entry.resource_type).map_or(UNKNOWN, ResourceType::name);
     let pattern = PatternType::from_number(entry.pattern_type).map_or(UNKNOWN, PatternType::name);
@@ -198,16 +195,14 @@ fn acl(action: &'static str, entry: &AccessControlEntryRecord) -> Change {
         .with("operation", operation)
 }
 
-// RENAME credential describe_credential_change
-fn credential(action: &'static str, user: &str, mechanism: i8) -> Change {
+fn describe_credential_change(action: &'static str, user: &str, mechanism: i8) -> Change {
     let mechanism =
         Hash::from_number(mechanism).map_or(UNKNOWN, |hash| Mechanism::Scram(hash).name());
     Change::of(action, Resource::user(user)).with("mechanism", mechanism)
 }
 
 /// Describes a delegation token change, with the token's owner as the resource.
-// RENAME token describe_token_change
-fn token(action: &'static str, token: &DelegationTokenRecord) -> Change {
+fn describe_token_change(action: &'static str, token: &DelegationTokenRecord) -> Change {
     let owner = token.owner.as_str();
     let name = owner.strip_prefix("User:").unwrap_or(owner);
     Change::of(action, Resource::user(name)).with("token_id", &token.token_id)

@@ -5,8 +5,7 @@ use metadata::{ConfigResource, Image};
 use settings::BrokerConfig;
 use types::BrokerId;
 
-// RENAME KEYS LIMIT_KEYS
-const KEYS: [&str; 3] = [
+const LIMIT_KEYS: [&str; 3] = [
     "max.connections",
     "max.connections.per.ip",
     "max.connections.per.ip.overrides",
@@ -26,20 +25,21 @@ impl ConnectionLimits {
         image: &Image,
         out: &mut Vec<Output>,
     ) {
-        let own = image.config(&ConfigResource::broker(node));
-        let all = image.config(&ConfigResource::all_brokers());
+        let node_config = image.config(&ConfigResource::broker(node));
+        let cluster_config = image.config(&ConfigResource::all_brokers());
         let dynamic = |key: &str| {
-            let value = own.and_then(|config| config.get(key));
-            let value = value.or_else(|| all.and_then(|config| config.get(key)));
+            let value = node_config.and_then(|config| config.get(key));
+            let value = value.or_else(|| cluster_config.and_then(|config| config.get(key)));
             value.map(|value| &**value)
         };
-        let is_known = |(key, known): (&&str, &Option<String>)| dynamic(key) == known.as_deref();
-        if KEYS.iter().zip(&self.0).all(is_known) {
+        let is_unchanged =
+            |(key, last_sent): (&&str, &Option<String>)| dynamic(key) == last_sent.as_deref();
+        if LIMIT_KEYS.iter().zip(&self.0).all(is_unchanged) {
             return;
         }
-        self.0 = KEYS.map(|key| dynamic(key).map(str::to_owned));
+        self.0 = LIMIT_KEYS.map(|key| dynamic(key).map(str::to_owned));
         let network = config.with_dynamic(dynamic).network;
-        let overrides = config.connections_per_ip_overrides(dynamic(KEYS[2]));
+        let overrides = config.connections_per_ip_overrides(dynamic(LIMIT_KEYS[2]));
         out.push(Output::LimitConnections {
             total: network.connections_max as usize,
             per_ip: network.connections_per_ip_max as usize,
@@ -50,7 +50,3 @@ impl ConnectionLimits {
         });
     }
 }
-// RENAME all own node_config
-// RENAME all all cluster_config
-// RENAME all is_known is_unchanged
-// RENAME all known last_sent

@@ -11,35 +11,32 @@ use crate::state::State;
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub(crate) struct ElectionCounters {
     elections: u64,
-    // RENAME from_eligible from_elr
-    from_eligible: u64,
+    from_elr: u64,
     unclean: u64,
 }
 
 impl ElectionCounters {
     /// Counts the elections in `records`, which turn the image `before` into `after`.
-    // RENAME local was old
-    // RENAME local is new
     pub(crate) fn count_elections(&mut self, before: &Image, after: &Image, records: &[Record]) {
         for record in records {
             let Record::PartitionChange(change) = record else {
                 continue;
             };
             let index = PartitionIndex(change.partition_id);
-            let was = before.partition(change.topic_id, index);
-            let is = after.partition(change.topic_id, index);
-            let (Some(was), Some(is)) = (was, is) else {
+            let old = before.partition(change.topic_id, index);
+            let new = after.partition(change.topic_id, index);
+            let (Some(old), Some(new)) = (old, new) else {
                 continue;
             };
-            if !is.has_leader() || is.leader == was.leader {
+            if !new.has_leader() || new.leader == old.leader {
                 continue;
             }
             self.elections += 1;
-            if was.in_sync.contains(&is.leader) {
+            if old.in_sync.contains(&new.leader) {
                 continue;
             }
-            match was.eligible_leaders.contains(&is.leader) {
-                true => self.from_eligible += 1,
+            match old.eligible_leaders.contains(&new.leader) {
+                true => self.from_elr += 1,
                 false => self.unclean += 1,
             }
         }
@@ -48,12 +45,11 @@ impl ElectionCounters {
 
 impl State {
     /// Writes the controller metrics, based on this node's metadata image.
-    // RENAME local is predicate
     pub(crate) fn expose(&self, text: &mut Exposition) {
         let image = self.image();
         let partitions = || image.topics().iter().flat_map(|it| it.partitions.iter());
-        let count = |is: &dyn Fn(&metadata::PartitionRegistration) -> bool| {
-            partitions().filter(|(_, it)| is(it)).count()
+        let count = |predicate: &dyn Fn(&metadata::PartitionRegistration) -> bool| {
+            partitions().filter(|(_, it)| predicate(it)).count()
         };
         let fenced = image.brokers().values().filter(|it| it.fenced).count();
         let (epoch, leader) = self.leader();
@@ -71,7 +67,7 @@ impl State {
         text.value(&metric::RAFT_LEADER, leader.map_or(-1, |leader| leader.0));
         let counters = self.counters();
         text.value(&metric::LEADER_ELECTIONS, counters.elections);
-        text.value(&metric::ELR_ELECTIONS, counters.from_eligible);
+        text.value(&metric::ELR_ELECTIONS, counters.from_elr);
         text.value(&metric::UNCLEAN_ELECTIONS, counters.unclean);
         self.expose_voters(text);
     }
@@ -143,7 +139,7 @@ mod tests {
         let image = change_leader(&mut counters, &image, -1);
         assert_eq!(counters.elections, 1);
         let image = change_leader(&mut counters, &image, 3);
-        assert_eq!((counters.elections, counters.from_eligible), (2, 1));
+        assert_eq!((counters.elections, counters.from_elr), (2, 1));
         change_leader(&mut counters, &image, 3);
         assert_eq!((counters.elections, counters.unclean), (2, 0));
     }

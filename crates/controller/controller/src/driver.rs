@@ -22,17 +22,14 @@ const RECORDS_PER_BATCH: usize = 5_000;
 #[derive(Debug)]
 struct QueuedJob {
     job: Box<dyn Job>,
-    // RENAME since queued_at
-    since: Instant,
+    queued_at: Instant,
 }
 
 /// One decision of the in-flight batch.
 struct BatchEntry {
-    // RENAME waiting queued
-    waiting: QueuedJob,
+    queued: QueuedJob,
     records: usize,
-    // RENAME decided result
-    decided: JobResult,
+    result: JobResult,
     changes: Option<PendingChanges>,
 }
 
@@ -48,7 +45,7 @@ impl BatchEntry {
 impl std::fmt::Debug for BatchEntry {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("Part")
-            .field("job", &self.waiting.job)
+            .field("job", &self.queued.job)
             .field("records", &self.records)
             .finish()
     }
@@ -73,12 +70,18 @@ pub(crate) struct StoreDriver {
 
 impl StoreDriver {
     pub(crate) fn push(&mut self, job: Box<dyn Job>, now: Instant) {
-        self.queue.push_back(QueuedJob { job, since: now });
+        self.queue.push_back(QueuedJob {
+            job,
+            queued_at: now,
+        });
     }
 
     /// Queues a job ahead of all others. Used to activate a new controller.
     pub(crate) fn push_first(&mut self, job: Box<dyn Job>, now: Instant) {
-        self.queue.push_front(QueuedJob { job, since: now });
+        self.queue.push_front(QueuedJob {
+            job,
+            queued_at: now,
+        });
     }
 
     /// Returns whether a job is queued and no commit is in flight.
@@ -97,55 +100,56 @@ impl StoreDriver {
         mutations: &mut MutationQuota,
         effects: &mut Effects,
     ) -> Vec<(FollowUp, Offset)> {
-        let mut done = Vec::new();
+        let mut follow_ups = Vec::new();
         if self.in_flight.is_some() || self.queue.is_empty() {
-            return done;
+            return follow_ups;
         }
         let base = store.next_offset();
         let mut image: Image = inputs.image.clone();
         let mut records: Vec<Record> = Vec::new();
-        let mut parts = Vec::new();
+        let mut entries = Vec::new();
         while records.len() < RECORDS_PER_BATCH
-            && let Some(waiting) = self.queue.pop_front()
+            && let Some(queued) = self.queue.pop_front()
         {
             let next_offset = base + i64::try_from(records.len()).expect("a batch fits in memory");
             let context = DecisionContext::new(inputs, &image, next_offset, &*store);
-            let mut decided = waiting.job.decide(&context.with_quota(mutations));
+            let mut decided = queued.job.decide(&context.with_quota(mutations));
             QuotaCharge::apply(mutations, decided.quota_charge.take(), now.instant);
-            let own = mem::take(&mut decided.records);
-            let own = image.level().restrict_all(own);
-            if own.is_empty() && records.is_empty() {
+            let job_records = mem::take(&mut decided.records);
+            let job_records = image.level().restrict_all(job_records);
+            if job_records.is_empty() && records.is_empty() {
                 // The response does not depend on any uncommitted record.
-                send_reply(&waiting, decided.reply, effects);
-                done.push((decided.after, image.position().offset));
+                send_reply(&queued, decided.reply, effects);
+                follow_ups.push((decided.follow_up, image.position().offset));
                 continue;
             }
             let mut changes = None;
-            if !own.is_empty() {
-                match replay(&image, next_offset, epoch, &own) {
+            if !job_records.is_empty() {
+                match replay(&image, next_offset, epoch, &job_records) {
                     Ok((after, _)) => {
-                        let origin = waiting.job.origin();
-                        changes = origin.map(|it| PendingChanges::new(it, &own, &image, &after));
+                        let origin = queued.job.origin();
+                        changes =
+                            origin.map(|it| PendingChanges::new(it, &job_records, &image, &after));
                         image = after;
                     }
                     Err(error) => {
-                        reject_contradiction(&waiting, &error, effects);
+                        reject_unreplayable_job(&queued, &error, effects);
                         continue;
                     }
                 }
             }
-            parts.push(BatchEntry {
-                waiting,
-                records: own.len(),
-                decided,
+            entries.push(BatchEntry {
+                queued,
+                records: job_records.len(),
+                result: decided,
                 changes,
             });
-            records.extend(own);
+            records.extend(job_records);
         }
         if !records.is_empty() {
             let ticket = Ticket(self.next_ticket);
             self.next_ticket += 1;
-            self.in_flight = Some((ticket, parts));
+            self.in_flight = Some((ticket, entries));
             let last_offset = image.position().offset;
             self.expected_image = Some(ExpectedImage {
                 epoch,
@@ -155,16 +159,16 @@ impl StoreDriver {
             });
             store.commit(now, epoch, ticket, records, effects);
         }
-        done
+        follow_ups
     }
 
     /// Returns the image after `batch` if this node decided it, which avoids a second replay.
     pub(crate) fn take_expected_image(&mut self, batch: &CommittedBatch) -> Option<Image> {
-        let foreseen = self.expected_image.take()?;
-        let same = foreseen.epoch == batch.epoch
-            && foreseen.base_offset == batch.base_offset
-            && foreseen.last_offset == batch.last_offset;
-        same.then_some(foreseen.image)
+        let expected = self.expected_image.take()?;
+        let same = expected.epoch == batch.epoch
+            && expected.base_offset == batch.base_offset
+            && expected.last_offset == batch.last_offset;
+        same.then_some(expected.image)
     }
 
     /// Completes the jobs of a batch that is fully committed and replayed.
@@ -174,16 +178,16 @@ impl StoreDriver {
         last_offset: Offset,
         effects: &mut Effects,
     ) -> Vec<(FollowUp, Offset)> {
-        let Some(parts) = self.take_in_flight(ticket) else {
+        let Some(entries) = self.take_in_flight(ticket) else {
             return Vec::new();
         };
-        let mut done = Vec::new();
-        for mut part in parts {
-            part.record_changes(part.records);
-            send_reply(&part.waiting, part.decided.reply, effects);
-            done.push((part.decided.after, last_offset));
+        let mut follow_ups = Vec::new();
+        for mut entry in entries {
+            entry.record_changes(entry.records);
+            send_reply(&entry.queued, entry.result.reply, effects);
+            follow_ups.push((entry.result.follow_up, last_offset));
         }
-        done
+        follow_ups
     }
 
     /// Handles a commit of only the first `committed_count` records. Incomplete jobs are queued
@@ -191,89 +195,88 @@ impl StoreDriver {
     pub(crate) fn on_partial_commit(
         &mut self,
         ticket: Ticket,
-        mut kept: usize,
+        mut committed_count: usize,
         last_offset: Offset,
         effects: &mut Effects,
     ) -> Vec<(FollowUp, Offset)> {
-        let Some(parts) = self.take_in_flight(ticket) else {
+        let Some(entries) = self.take_in_flight(ticket) else {
             return Vec::new();
         };
-        let mut done = Vec::new();
-        let mut again = Vec::new();
-        for mut part in parts {
-            if again.is_empty() {
-                part.record_changes(kept);
+        let mut follow_ups = Vec::new();
+        let mut requeued = Vec::new();
+        for mut entry in entries {
+            if requeued.is_empty() {
+                entry.record_changes(committed_count);
             }
-            if again.is_empty() && part.records <= kept {
-                kept -= part.records;
-                send_reply(&part.waiting, part.decided.reply, effects);
-                done.push((part.decided.after, last_offset));
+            if requeued.is_empty() && entry.records <= committed_count {
+                committed_count -= entry.records;
+                send_reply(&entry.queued, entry.result.reply, effects);
+                follow_ups.push((entry.result.follow_up, last_offset));
             } else {
-                again.push(part.waiting);
+                requeued.push(entry.queued);
             }
         }
-        for waiting in again.into_iter().rev() {
-            self.queue.push_front(waiting);
+        for queued in requeued.into_iter().rev() {
+            self.queue.push_front(queued);
         }
-        done
+        follow_ups
     }
 
     /// Handles a commit with an unknown outcome. Clients get `NOT_CONTROLLER` and must check the
     /// result themselves. Internal jobs are queued again and decided on the latest metadata.
     pub(crate) fn on_unknown_outcome(&mut self, ticket: Ticket, effects: &mut Effects) {
-        let mut again = Vec::new();
-        for part in self.take_in_flight(ticket).unwrap_or_default() {
-            if let Some(changes) = part.changes {
+        let mut requeued = Vec::new();
+        for entry in self.take_in_flight(ticket).unwrap_or_default() {
+            if let Some(changes) = entry.changes {
                 changes.record_unconfirmed();
             }
-            if part.waiting.job.reply_to().is_none() {
-                again.push(part.waiting);
+            if entry.queued.job.reply_to().is_none() {
+                requeued.push(entry.queued);
                 continue;
             }
-            let refusal = part.waiting.job.error_reply(ErrorCode::NotController);
-            send_reply(&part.waiting, refusal, effects);
+            let reply = entry.queued.job.error_reply(ErrorCode::NotController);
+            send_reply(&entry.queued, reply, effects);
         }
-        for waiting in again.into_iter().rev() {
-            self.queue.push_front(waiting);
+        for queued in requeued.into_iter().rev() {
+            self.queue.push_front(queued);
         }
     }
 
     /// Rejects all queued jobs with `error`.
     pub(crate) fn reject_all(&mut self, error: ErrorCode, effects: &mut Effects) {
-        for waiting in mem::take(&mut self.queue) {
-            let refusal = waiting.job.error_reply(error);
-            send_reply(&waiting, refusal, effects);
+        for queued in mem::take(&mut self.queue) {
+            let reply = queued.job.error_reply(error);
+            send_reply(&queued, reply, effects);
         }
     }
 
     /// Rejects the jobs that were queued at or before `cutoff`.
     pub(crate) fn reject_older_than(
         &mut self,
-        moment: Instant,
+        cutoff: Instant,
         error: ErrorCode,
         effects: &mut Effects,
     ) {
         while self
             .queue
             .front()
-            .is_some_and(|waiting| waiting.since <= moment)
+            .is_some_and(|queued| queued.queued_at <= cutoff)
         {
-            if let Some(waiting) = self.queue.pop_front() {
-                let refusal = waiting.job.error_reply(error);
-                send_reply(&waiting, refusal, effects);
+            if let Some(queued) = self.queue.pop_front() {
+                let reply = queued.job.error_reply(error);
+                send_reply(&queued, reply, effects);
             }
         }
     }
 
     /// Returns when the first job in the queue was added.
-    // RENAME oldest oldest_queued_at
-    pub(crate) fn oldest(&self) -> Option<Instant> {
-        self.queue.front().map(|waiting| waiting.since)
+    pub(crate) fn oldest_queued_at(&self) -> Option<Instant> {
+        self.queue.front().map(|queued| queued.queued_at)
     }
 
     fn take_in_flight(&mut self, ticket: Ticket) -> Option<Vec<BatchEntry>> {
         match self.in_flight.take() {
-            Some((known, parts)) if known == ticket => Some(parts),
+            Some((in_flight_ticket, entries)) if in_flight_ticket == ticket => Some(entries),
             other => {
                 self.in_flight = other;
                 None
@@ -283,31 +286,19 @@ impl StoreDriver {
 }
 
 /// Rejects a job whose records cannot be replayed.
-// RENAME reject_contradiction reject_unreplayable_job
-fn reject_contradiction(waiting: &QueuedJob, error: &ReplayError, effects: &mut Effects) {
+fn reject_unreplayable_job(queued: &QueuedJob, error: &ReplayError, effects: &mut Effects) {
     tracing::error!(
         "a decision contradicts the metadata: {error}. This is a bug in Highwater; the request \
          was {:?}",
-        waiting.job
+        queued.job
     );
-    let refusal = waiting.job.error_reply(ErrorCode::UnknownServerError);
-    send_reply(waiting, refusal, effects);
+    let reply = queued.job.error_reply(ErrorCode::UnknownServerError);
+    send_reply(queued, reply, effects);
 }
 
-fn send_reply(waiting: &QueuedJob, reply: Option<environment::Reply>, effects: &mut Effects) {
-    if let (Some(to), Some(reply)) = (waiting.job.reply_to(), reply) {
+fn send_reply(queued: &QueuedJob, reply: Option<environment::Reply>, effects: &mut Effects) {
+    if let (Some(to), Some(reply)) = (queued.job.reply_to(), reply) {
         let output: Output = to.output(reply);
         effects.outputs.push(output);
     }
 }
-// RENAME all waiting queued
-// RENAME all parts entries
-// RENAME all part entry
-// RENAME all own job_records
-// RENAME all foreseen expected
-// RENAME all again requeued
-// RENAME all refusal reply
-// RENAME all known in_flight_ticket
-// RENAME all done follow_ups
-// RENAME all moment cutoff
-// RENAME all kept committed_count

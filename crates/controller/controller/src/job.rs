@@ -152,8 +152,7 @@ pub(crate) enum Sweep {
 pub(crate) struct JobResult {
     pub(crate) records: Vec<Record>,
     pub(crate) reply: Option<Reply>,
-    // RENAME after follow_up
-    pub(crate) after: FollowUp,
+    pub(crate) follow_up: FollowUp,
     /// The charge against the client's mutation quota.
     pub(crate) quota_charge: Option<QuotaCharge>,
 }
@@ -167,8 +166,8 @@ pub(crate) struct QuotaCharge {
 impl QuotaCharge {
     /// Charges the quota. A job that is decided again after a partial commit is charged twice,
     /// which is rare and only slows the client down.
-    pub(crate) fn apply(quota: &mut MutationQuota, taken: Option<Self>, now: Instant) {
-        if let Some(Self { client, count }) = taken {
+    pub(crate) fn apply(quota: &mut MutationQuota, charge: Option<Self>, now: Instant) {
+        if let Some(Self { client, count }) = charge {
             quota.take(client.name(), count, now);
         }
     }
@@ -198,7 +197,7 @@ impl JobResult {
         Self {
             records,
             reply: None,
-            after,
+            follow_up: after,
             quota_charge: None,
         }
     }
@@ -225,8 +224,7 @@ pub(crate) trait Job: Send + Debug {
 pub(crate) struct Outcome<R> {
     pub(crate) records: Vec<Record>,
     pub(crate) response: R,
-    // RENAME after follow_up
-    pub(crate) after: FollowUp,
+    pub(crate) follow_up: FollowUp,
 }
 
 impl<R> Outcome<R> {
@@ -234,7 +232,7 @@ impl<R> Outcome<R> {
         Self {
             records,
             response,
-            after: FollowUp::Nothing,
+            follow_up: FollowUp::Nothing,
         }
     }
 
@@ -255,7 +253,7 @@ pub(crate) enum RequiredPermission {
 /// A request that needs a decision by the active controller.
 pub(crate) trait Decide: Request + Send + Debug {
     /// The permission that the requester must have. Defaults to `ALTER` on the cluster.
-    const NEEDS: RequiredPermission = RequiredPermission::Cluster(Operation::Alter);
+    const REQUIRED_PERMISSION: RequiredPermission = RequiredPermission::Cluster(Operation::Alter);
 
     fn decide(&self, version: i16, context: &DecisionContext<'_>) -> Outcome<Self::Response>;
 
@@ -266,7 +264,7 @@ pub(crate) trait Decide: Request + Send + Debug {
     /// Adds the topics rejected by the quota, and the throttle time, to the response.
     fn add_quota_result(
         _response: &mut Self::Response,
-        _refused: &ThrottledTopics,
+        _throttled: &ThrottledTopics,
         _throttle_time_ms: i32,
     ) {
     }
@@ -292,26 +290,26 @@ impl<R: Decide> RequestJob<R> {
         context: &DecisionContext<'_>,
         outcome: &mut Outcome<R::Response>,
     ) -> Option<QuotaCharge> {
-        let (since, quota) = (R::STRICT_QUOTA_VERSION?, context.mutations?);
-        let enforcement = if self.to.version >= since {
+        let (strict_version, quota) = (R::STRICT_QUOTA_VERSION?, context.mutations?);
+        let enforcement = if self.to.version >= strict_version {
             Enforcement::Strict
         } else {
             Enforcement::Permissive
         };
         let client = self.client.clone();
         let mut allowance = quota.allowance(client.name(), enforcement, context.now.instant);
-        let refused =
+        let throttled =
             ThrottledTopics::remove_over_quota(context.image, &mut outcome.records, &mut allowance);
         let time = allowance.throttle_time().as_millis();
         let time = i32::try_from(time).unwrap_or(i32::MAX);
-        R::add_quota_result(&mut outcome.response, &refused, time);
+        R::add_quota_result(&mut outcome.response, &throttled, time);
         let count = allowance.taken();
         Some(QuotaCharge { client, count })
     }
 
     /// Checks the ACLs as of the decision, so an ACL deleted by an earlier job no longer applies.
     fn is_allowed(&self, access: Access<'_>) -> bool {
-        let RequiredPermission::Cluster(operation) = R::NEEDS else {
+        let RequiredPermission::Cluster(operation) = R::REQUIRED_PERMISSION else {
             return true;
         };
         access.check(operation, Resource::CLUSTER).is_ok()
@@ -323,13 +321,13 @@ impl<R: Decide> Job for RequestJob<R> {
         let entries = &context.image.security_and_quotas().access_control;
         let access = Access::new(context.authorizer, &self.requester, entries);
         if !self.is_allowed(access) {
-            let refusal = self
+            let rejection = self
                 .request
                 .error_response(ErrorCode::ClusterAuthorizationFailed);
             return JobResult {
                 records: Vec::new(),
-                reply: Some(self.to.reply(&refusal)),
-                after: FollowUp::Nothing,
+                reply: Some(self.to.reply(&rejection)),
+                follow_up: FollowUp::Nothing,
                 quota_charge: None,
             };
         }
@@ -340,32 +338,33 @@ impl<R: Decide> Job for RequestJob<R> {
             ..*context
         };
         let mut outcome = self.request.decide(self.to.version, &context);
-        let taken = self.enforce_quota(&context, &mut outcome);
+        let charge = self.enforce_quota(&context, &mut outcome);
         let Outcome {
             records,
             response,
-            after,
+            follow_up: after,
         } = outcome;
-        if let Some(why) = context.store.rejection_reason(&records) {
-            tracing::error!("{} cannot be carried out: {why}", R::KEY);
-            let refusal = self.request.error_response(ErrorCode::UnknownServerError);
+        if let Some(reason) = context.store.rejection_reason(&records) {
+            tracing::error!("{} cannot be carried out: {reason}", R::KEY);
+            let rejection = self.request.error_response(ErrorCode::UnknownServerError);
             return JobResult {
                 records: Vec::new(),
-                reply: Some(self.to.reply(&refusal)),
-                after: FollowUp::Nothing,
+                reply: Some(self.to.reply(&rejection)),
+                follow_up: FollowUp::Nothing,
                 quota_charge: None,
             };
         }
         JobResult {
             records,
             reply: Some(self.to.reply(&response)),
-            after,
-            quota_charge: taken,
+            follow_up: after,
+            quota_charge: charge,
         }
     }
 
     fn origin(&self) -> Option<&Origin> {
-        (R::NEEDS != RequiredPermission::Cluster(Operation::ClusterAction)).then_some(&self.origin)
+        (R::REQUIRED_PERMISSION != RequiredPermission::Cluster(Operation::ClusterAction))
+            .then_some(&self.origin)
     }
 
     fn reply_to(&self) -> Option<ReplyTo> {
@@ -380,9 +379,3 @@ impl<R: Decide> Job for RequestJob<R> {
         })
     }
 }
-// RENAME all taken charge
-// RENAME all refused throttled
-// RENAME all _refused _throttled
-// RENAME all refusal rejection
-// RENAME all why reason
-// RENAME all since strict_version

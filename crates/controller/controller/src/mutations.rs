@@ -63,28 +63,27 @@ impl ThrottledTopics {
         records: &mut Vec<Record>,
         allowance: &mut Allowance,
     ) -> Self {
-        let mut refused = Self::default();
+        let mut throttled = Self::default();
         for change in topic_mutations(image, records) {
             if !allowance.take(change.partitions) {
-                refused.ids.insert(change.id);
-                refused.names.insert(change.name);
+                throttled.ids.insert(change.id);
+                throttled.names.insert(change.name);
             }
         }
-        if !refused.ids.is_empty() {
-            records.retain(|record| !refused.concerns(record));
+        if !throttled.ids.is_empty() {
+            records.retain(|record| !throttled.is_for_throttled_topic(record));
         }
-        refused
+        throttled
     }
 
-    // RENAME concerns is_for_throttled_topic
-    fn concerns(&self, record: &Record) -> bool {
+    fn is_for_throttled_topic(&self, record: &Record) -> bool {
         match record {
             Record::Topic(record) => self.ids.contains(&record.topic_id),
             Record::Partition(record) => self.ids.contains(&record.topic_id),
             Record::RemoveTopic(record) => self.ids.contains(&record.topic_id),
             Record::Config(record) => {
-                let is_of_topic = record.resource_type == ConfigResourceType::TOPIC.0;
-                is_of_topic && self.names.contains(record.resource_name.as_str())
+                let is_topic_config = record.resource_type == ConfigResourceType::TOPIC.0;
+                is_topic_config && self.names.contains(record.resource_name.as_str())
             }
             _ => false,
         }
@@ -134,5 +133,3 @@ fn topic_mutations(image: &Image, records: &[Record]) -> Vec<TopicMutation> {
     }
     changes
 }
-// RENAME all refused throttled
-// RENAME all is_of_topic is_topic_config

@@ -116,8 +116,8 @@ impl Controller {
     ) -> T {
         let mut state = self.lock();
         let result = call(&mut state, out);
-        let shares = matches!(state.store, ControllerStore::Zookeeper(_));
-        if let Some(config) = state.settings.node.as_deref().filter(|_| !shares) {
+        let shares_listeners = matches!(state.store, ControllerStore::Zookeeper(_));
+        if let Some(config) = state.settings.node.as_deref().filter(|_| !shares_listeners) {
             let mut limits = self.limits.lock().unwrap_or_else(PoisonError::into_inner);
             limits.update(state.settings.node_id, config, state.image(), out);
         }
@@ -227,4 +227,3 @@ impl Node for Controller {
         self.with_state(out, |state, out| state.tick(now, out));
     }
 }
-// RENAME all shares shares_listeners

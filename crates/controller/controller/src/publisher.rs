@@ -22,11 +22,11 @@ pub(crate) struct ParkedFetch {
 }
 
 impl ParkedFetch {
-    pub(crate) fn new(to: ReplyTo, asked: MetadataFetchRequest, now: Instant) -> Self {
-        let deadline = now + asked.max_wait;
+    pub(crate) fn new(to: ReplyTo, request: MetadataFetchRequest, now: Instant) -> Self {
+        let deadline = now + request.max_wait;
         Self {
             to,
-            request: asked,
+            request,
             deadline,
         }
     }
@@ -36,8 +36,7 @@ impl ParkedFetch {
 pub(crate) struct Publisher {
     parked: BTreeMap<RequestId, ParkedFetch>,
     /// The high watermark that was last sent to each replica.
-    // RENAME reported sent_high_watermarks
-    reported: BTreeMap<BrokerId, Offset>,
+    sent_high_watermarks: BTreeMap<BrokerId, Offset>,
 }
 
 impl Publisher {
@@ -63,11 +62,11 @@ impl Publisher {
         let Some(replica) = parked.request.fetch.request.replica else {
             return false;
         };
-        let reported = self.reported.get(&replica).copied();
-        let reaches = parked.request.fetch.request.log_end.offset;
-        fetched
-            .high_watermark
-            .is_some_and(|mark| Some(mark) > reported && reported < Some(reaches))
+        let reported = self.sent_high_watermarks.get(&replica).copied();
+        let log_end_offset = parked.request.fetch.request.log_end.offset;
+        fetched.high_watermark.is_some_and(|high_watermark| {
+            Some(high_watermark) > reported && reported < Some(log_end_offset)
+        })
     }
 
     pub(crate) fn park(&mut self, parked: ParkedFetch) {
@@ -106,17 +105,14 @@ impl Publisher {
         voters: &BTreeMap<BrokerId, Endpoint>,
     ) -> FetchResponse {
         let replica = parked.request.fetch.request.replica;
-        if let (Some(replica), Some(mark)) = (replica, fetched.high_watermark) {
-            self.reported.insert(replica, mark);
+        if let (Some(replica), Some(high_watermark)) = (replica, fetched.high_watermark) {
+            self.sent_high_watermarks.insert(replica, high_watermark);
         }
         fetch_response(&parked.request, fetched, voters)
     }
 
     /// Forgets the high watermarks that were sent. Called when a new epoch starts.
     pub(crate) fn reset_high_watermarks(&mut self) {
-        self.reported.clear();
+        self.sent_high_watermarks.clear();
     }
 }
-// RENAME all asked request
-// RENAME all reaches log_end_offset
-// RENAME all mark high_watermark

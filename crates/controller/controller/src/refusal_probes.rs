@@ -28,8 +28,7 @@ const PROBE_SCHEDULE: [Duration; 6] = [
 /// Timeout of a single probe.
 const PROBE_TIMEOUT: Duration = Duration::from_millis(200);
 /// Maximum number of retries per round for connections that are closed without a response.
-// RENAME CLOSED_MAX DISCONNECT_RETRIES_MAX
-const CLOSED_MAX: u32 = 10;
+const DISCONNECT_RETRIES_MAX: u32 = 10;
 const CLOSED_RETRY_BACKOFF: Duration = Duration::from_millis(5);
 /// Delay between an inconclusive round and the next.
 const ROUND_BACKOFF: Duration = Duration::from_millis(100);
@@ -43,10 +42,8 @@ struct Probe {
     epoch: BrokerEpoch,
     endpoint: Endpoint,
     round_start: Instant,
-    // RENAME refused refusal_count
-    refused: usize,
-    // RENAME closed disconnect_count
-    closed: u32,
+    refusal_count: usize,
+    disconnect_count: u32,
     rounds: u32,
     next_at: Instant,
     in_flight: Option<CallId>,
@@ -57,12 +54,12 @@ impl Probe {
     fn begin_round(&mut self, at: Instant) {
         self.round_start = at;
         self.next_at = at;
-        self.refused = 0;
-        self.closed = 0;
+        self.refusal_count = 0;
+        self.disconnect_count = 0;
     }
 
     fn is_between_rounds(&self) -> bool {
-        self.in_flight.is_none() && self.refused == 0 && self.closed == 0
+        self.in_flight.is_none() && self.refusal_count == 0 && self.disconnect_count == 0
     }
 }
 
@@ -91,14 +88,14 @@ impl RefusalProbes {
             epoch,
             endpoint,
             round_start: now,
-            refused: 0,
-            closed: 0,
+            refusal_count: 0,
+            disconnect_count: 0,
             rounds: 1,
             next_at: now,
             in_flight: None,
         };
         match self.probes.get(&broker) {
-            Some(known) if known.epoch == epoch && !known.is_between_rounds() => {}
+            Some(existing) if existing.epoch == epoch && !existing.is_between_rounds() => {}
             _ => {
                 self.probes.insert(broker, probe);
             }
@@ -125,8 +122,7 @@ impl RefusalProbes {
     }
 
     /// Sends the probes that are due.
-    // RENAME probe send_due_probes
-    pub(crate) fn probe(&mut self, now: Instant, outputs: &mut Vec<Output>) {
+    pub(crate) fn send_due_probes(&mut self, now: Instant, outputs: &mut Vec<Output>) {
         for (&broker, probe) in &mut self.probes {
             if probe.in_flight.is_some() || probe.next_at > now {
                 continue;
@@ -173,8 +169,8 @@ impl RefusalProbes {
         probe.in_flight = None;
         match result {
             Err(CallError::Refused) => {
-                probe.refused += 1;
-                match PROBE_SCHEDULE.get(probe.refused) {
+                probe.refusal_count += 1;
+                match PROBE_SCHEDULE.get(probe.refusal_count) {
                     Some(after) => probe.next_at = (probe.round_start + *after).max(now),
                     None => {
                         let epoch = probe.epoch;
@@ -183,8 +179,8 @@ impl RefusalProbes {
                     }
                 }
             }
-            Err(CallError::Disconnected) if probe.closed < CLOSED_MAX => {
-                probe.closed += 1;
+            Err(CallError::Disconnected) if probe.disconnect_count < DISCONNECT_RETRIES_MAX => {
+                probe.disconnect_count += 1;
                 probe.next_at = now + CLOSED_RETRY_BACKOFF;
             }
             Ok(_) | Err(CallError::Disconnected | CallError::TimedOut | CallError::Unsupported) => {
@@ -251,7 +247,7 @@ mod tests {
         fn complete_probe(&mut self, result: Result<Response, CallError>) -> (Duration, bool) {
             self.now = self.now.max(self.probes.next_deadline());
             let mut outputs = Vec::new();
-            self.probes.probe(self.now, &mut outputs);
+            self.probes.send_due_probes(self.now, &mut outputs);
             let [Output::Call(call)] = outputs.as_slice() else {
                 panic!("one probe: {outputs:?}")
             };
@@ -265,72 +261,68 @@ mod tests {
 
     #[test]
     fn six_refused_probes_in_50_ms_prove_broker_dead() {
-        let mut probing = Fixture::begin();
-        let ends: Vec<_> = (0..6)
-            .map(|_| probing.complete_probe(Err(CallError::Refused)))
+        let mut fixture = Fixture::begin();
+        let results: Vec<_> = (0..6)
+            .map(|_| fixture.complete_probe(Err(CallError::Refused)))
             .collect();
-        let at: Vec<_> = ends.iter().map(|(at, _)| at.as_millis()).collect();
+        let at: Vec<_> = results.iter().map(|(at, _)| at.as_millis()).collect();
         assert_eq!(at, [0, 2, 5, 10, 20, 50]);
-        let proved: Vec<_> = ends.iter().map(|(_, proved)| *proved).collect();
+        let proved: Vec<_> = results.iter().map(|(_, proved)| *proved).collect();
         assert_eq!(proved, [false, false, false, false, false, true]);
-        assert_eq!(probing.probes.next_deadline(), Instant::NEVER);
+        assert_eq!(fixture.probes.next_deadline(), Instant::NEVER);
     }
 
     #[test]
-    // RENAME local end result
     fn probing_stops_after_max_inconclusive_rounds() {
-        for end in [Ok(response()), Err(CallError::TimedOut)] {
-            let mut probing = Fixture::begin();
+        for result in [Ok(response()), Err(CallError::TimedOut)] {
+            let mut fixture = Fixture::begin();
             for _ in 0..ROUNDS_MAX {
-                assert!(!probing.complete_probe(Err(CallError::Refused)).1);
-                assert!(!probing.complete_probe(end.clone()).1);
+                assert!(!fixture.complete_probe(Err(CallError::Refused)).1);
+                assert!(!fixture.complete_probe(result.clone()).1);
             }
-            assert_eq!(probing.probes.next_deadline(), Instant::NEVER);
+            assert_eq!(fixture.probes.next_deadline(), Instant::NEVER);
         }
     }
 
     #[test]
     fn next_round_proves_broker_dead_after_probe_timeout() {
-        let mut probing = Fixture::begin();
+        let mut fixture = Fixture::begin();
         for _ in 0..5 {
-            assert!(!probing.complete_probe(Err(CallError::Refused)).1);
+            assert!(!fixture.complete_probe(Err(CallError::Refused)).1);
         }
         // Every probe of a round must be refused.
-        assert!(!probing.complete_probe(Err(CallError::TimedOut)).1);
-        let ends: Vec<_> = (0..6)
-            .map(|_| probing.complete_probe(Err(CallError::Refused)))
+        assert!(!fixture.complete_probe(Err(CallError::TimedOut)).1);
+        let results: Vec<_> = (0..6)
+            .map(|_| fixture.complete_probe(Err(CallError::Refused)))
             .collect();
-        let at: Vec<_> = ends.iter().map(|(at, _)| at.as_millis()).collect();
+        let at: Vec<_> = results.iter().map(|(at, _)| at.as_millis()).collect();
         assert_eq!(at, [150, 152, 155, 160, 170, 200]);
-        let proved: Vec<_> = ends.iter().map(|(_, proved)| *proved).collect();
+        let proved: Vec<_> = results.iter().map(|(_, proved)| *proved).collect();
         assert_eq!(proved, [false, false, false, false, false, true]);
     }
 
     #[test]
     fn restarting_probes_skips_round_backoff() {
-        let mut probing = Fixture::begin();
-        assert!(!probing.complete_probe(Ok(response())).1);
-        assert_eq!(probing.probes.next_deadline(), Instant(0) + ROUND_BACKOFF);
+        let mut fixture = Fixture::begin();
+        assert!(!fixture.complete_probe(Ok(response())).1);
+        assert_eq!(fixture.probes.next_deadline(), Instant(0) + ROUND_BACKOFF);
         let endpoint = Endpoint {
             host: "localhost".to_owned(),
             port: 9092,
         };
         let now = Instant(0) + Duration::from_millis(30);
-        probing.probes.begin(BROKER, EPOCH, endpoint, now);
-        assert_eq!(probing.probes.next_deadline(), now);
+        fixture.probes.begin(BROKER, EPOCH, endpoint, now);
+        assert_eq!(fixture.probes.next_deadline(), now);
     }
 
     #[test]
     fn closed_connection_is_retried_up_to_limit() {
-        let mut probing = Fixture::begin();
+        let mut fixture = Fixture::begin();
         for _ in 0..ROUNDS_MAX {
-            for _ in 0..=CLOSED_MAX {
-                assert!(!probing.complete_probe(Err(CallError::Disconnected)).1);
+            for _ in 0..=DISCONNECT_RETRIES_MAX {
+                assert!(!fixture.complete_probe(Err(CallError::Disconnected)).1);
             }
         }
-        assert_eq!(probing.probes.next_deadline(), Instant::NEVER);
+        assert_eq!(fixture.probes.next_deadline(), Instant::NEVER);
     }
 }
-// RENAME all known existing
-// RENAME all probing fixture
-// RENAME all ends results

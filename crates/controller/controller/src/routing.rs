@@ -6,8 +6,7 @@ use metadata::internal_topics::CLUSTER_METADATA_ID;
 use protocol::{ApiKey, RequestHeader, decode_request_header};
 
 /// The DescribeCluster endpoint type for controllers (KIP-919).
-// RENAME CONTROLLERS CONTROLLER_ENDPOINT_TYPE
-const CONTROLLERS: i8 = 2;
+const CONTROLLER_ENDPOINT_TYPE: i8 = 2;
 
 /// Returns whether a request is for the controller rather than the broker on the same listener.
 /// This covers controller-only APIs, metadata log fetches and DescribeCluster for controllers.
@@ -84,7 +83,7 @@ fn describes_controllers(
         return Ok(false);
     }
     reader.bool("IncludeClusterAuthorizedOperations")?;
-    Ok(reader.i8("EndpointType")? == CONTROLLERS)
+    Ok(reader.i8("EndpointType")? == CONTROLLER_ENDPOINT_TYPE)
 }
 
 #[cfg(test)]
@@ -121,13 +120,16 @@ mod tests {
 
     #[test]
     fn only_metadata_fetches_go_to_controller() {
-        let asked = routing_by_version(&fetch(&[CLUSTER_METADATA_ID]));
-        assert!(asked.iter().rev().take(5).all(|asked| *asked), "{asked:?}");
+        let is_routed = routing_by_version(&fetch(&[CLUSTER_METADATA_ID]));
+        assert!(
+            is_routed.iter().rev().take(5).all(|is_routed| *is_routed),
+            "{is_routed:?}"
+        );
         for other in [vec![], vec![Uuid::from_u128(77)]] {
             assert!(
                 routing_by_version(&fetch(&other))
                     .iter()
-                    .all(|asked| !asked)
+                    .all(|is_routed| !is_routed)
             );
         }
     }
@@ -137,29 +139,27 @@ mod tests {
         assert!(
             routing_by_version(&BrokerHeartbeatRequest::default())
                 .iter()
-                .all(|asked| *asked)
+                .all(|is_routed| *is_routed)
         );
         assert!(
             routing_by_version(&MetadataRequest::default())
                 .iter()
-                .all(|asked| !asked)
+                .all(|is_routed| !is_routed)
         );
         assert!(
             routing_by_version(&DescribeClusterRequest::default())
                 .iter()
-                .all(|asked| !asked)
+                .all(|is_routed| !is_routed)
         );
-        let of_controllers = DescribeClusterRequest {
-            endpoint_type: CONTROLLERS,
+        let describe_controllers = DescribeClusterRequest {
+            endpoint_type: CONTROLLER_ENDPOINT_TYPE,
             ..DescribeClusterRequest::default()
         };
         assert!(
-            routing_by_version(&of_controllers)
+            routing_by_version(&describe_controllers)
                 .iter()
-                .all(|asked| *asked)
+                .all(|is_routed| *is_routed)
         );
         assert!(!is_for_controller(&Bytes::from_static(b"\0")));
     }
 }
-// RENAME all asked is_routed
-// RENAME all of_controllers describe_controllers

@@ -44,8 +44,7 @@ pub(crate) struct Session {
     /// shutdown.
     shutdown_offset: Option<Offset>,
     /// Whether a fencing job is pending.
-    // RENAME fencing is_fencing_pending
-    fencing: bool,
+    is_fencing_pending: bool,
     /// Whether the session has expired and this controller has yet to check if it should resign, in
     /// case another controller can reach the broker.
     has_expired: bool,
@@ -55,8 +54,7 @@ pub(crate) struct Session {
     /// Whether refused probes led to the broker being declared dead.
     proven_dead: bool,
     /// Number of times that the broker sent a heartbeat after being declared dead.
-    // RENAME wrong_proofs false_positives
-    wrong_proofs: u32,
+    false_positives: u32,
     /// Refused probes are ignored until this time.
     ignores_refusals_until: Instant,
 }
@@ -77,21 +75,20 @@ impl Session {
             metadata_offset: Offset::NONE,
             connection: None,
             shutdown_offset: None,
-            fencing: false,
+            is_fencing_pending: false,
             has_expired: false,
             has_ended: false,
             proven_dead: false,
-            wrong_proofs: 0,
+            false_positives: 0,
             ignores_refusals_until: now,
         }
     }
 
     fn expires_at(&self, timeout: Duration) -> Instant {
-        self.renewed_at + self.length(timeout)
+        self.renewed_at + self.effective_timeout(timeout)
     }
 
-    // RENAME length effective_timeout
-    fn length(&self, timeout: Duration) -> Duration {
+    fn effective_timeout(&self, timeout: Duration) -> Duration {
         match self.is_suspected && !self.has_heartbeat {
             true => timeout / 3,
             false => timeout.max(self.interval * MIN_HEARTBEAT_INTERVALS),
@@ -176,9 +173,9 @@ impl BrokerSessions {
         if std::mem::take(&mut session.proven_dead) {
             // The broker is alive although its endpoint refused connections. Ignore refusals for a
             // period that doubles with each such mistake.
-            let doubled = 1 << session.wrong_proofs.min(10);
+            let doubled = 1 << session.false_positives.min(10);
             session.ignores_refusals_until = now + self.timeout * doubled;
-            session.wrong_proofs += 1;
+            session.false_positives += 1;
         }
         session.has_ended = false;
         session.has_expired = false;
@@ -223,8 +220,7 @@ impl BrokerSessions {
     /// Returns whether the metadata fetches of `broker` have failed for a whole session while most
     /// active brokers have newer metadata. If the fetches of most brokers fail, this controller is
     /// the likely cause.
-    // RENAME is_left_behind has_stale_metadata
-    pub(crate) fn is_left_behind(&self, broker: BrokerId, image: &Image) -> bool {
+    pub(crate) fn has_stale_metadata(&self, broker: BrokerId, image: &Image) -> bool {
         let Some(session) = self.sessions.get(&broker) else {
             return false;
         };
@@ -282,21 +278,22 @@ impl BrokerSessions {
     pub(crate) fn may_probe(&self, broker: BrokerId, now: Instant) -> bool {
         self.sessions.get(&broker).is_some_and(|session| {
             session.connection.is_none()
-                && !session.fencing
+                && !session.is_fencing_pending
                 && session.ignores_refusals_until <= now
         })
     }
 
     /// Marks a registration as proven dead. Returns whether the caller must fence it.
-    // RENAME prove_dead mark_dead
-    pub(crate) fn prove_dead(&mut self, broker: BrokerId, epoch: BrokerEpoch) -> bool {
+    pub(crate) fn mark_dead(&mut self, broker: BrokerId, epoch: BrokerEpoch) -> bool {
         match self.sessions.get_mut(&broker) {
             Some(session)
-                if session.epoch == epoch && session.connection.is_none() && !session.fencing =>
+                if session.epoch == epoch
+                    && session.connection.is_none()
+                    && !session.is_fencing_pending =>
             {
                 session.has_ended = true;
                 session.proven_dead = true;
-                session.fencing = true;
+                session.is_fencing_pending = true;
                 true
             }
             _ => false,
@@ -358,7 +355,7 @@ impl BrokerSessions {
 
     pub(crate) fn on_fenced(&mut self, broker: BrokerId) {
         if let Some(session) = self.sessions.get_mut(&broker) {
-            session.fencing = false;
+            session.is_fencing_pending = false;
         }
     }
 
@@ -390,7 +387,7 @@ impl BrokerSessions {
     /// when heartbeats may be waiting unread.
     pub(crate) fn extend_all(&mut self, at_least: Duration, now: Instant) {
         for session in self.sessions.values_mut() {
-            let timeout = session.length(self.timeout);
+            let timeout = session.effective_timeout(self.timeout);
             session.renewed_at = session.renewed_at.max(now + at_least - timeout);
         }
     }
@@ -400,15 +397,16 @@ impl BrokerSessions {
     pub(crate) fn heartbeat_gap(
         &self,
         image: &Image,
-        own: BrokerId,
+        local_id: BrokerId,
         now: Instant,
     ) -> Option<HeartbeatGap> {
-        let others = || self.sessions.iter().filter(|(id, _)| **id != own);
+        let others = || self.sessions.iter().filter(|(id, _)| **id != local_id);
         let is_unfenced = |id| image.broker(id).is_some_and(|broker| !broker.fenced);
-        let may_run = others().filter(|(id, session)| is_unfenced(**id) && !session.fencing);
+        let possibly_running =
+            others().filter(|(id, session)| is_unfenced(**id) && !session.is_fencing_pending);
         let since = others().map(|(_, session)| session.last_heartbeat).max()?;
         let had_contact = others().any(|(_, session)| session.has_heartbeat);
-        let is_silent = may_run.count() >= 2 && now.since(since) >= self.timeout / 2;
+        let is_silent = possibly_running.count() >= 2 && now.since(since) >= self.timeout / 2;
         is_silent.then_some(HeartbeatGap { since, had_contact })
     }
 
@@ -421,9 +419,10 @@ impl BrokerSessions {
     pub(crate) fn take_expired(&mut self, image: &Image, now: Instant) -> Vec<BrokerId> {
         let mut expired = Vec::new();
         for (&broker, session) in &mut self.sessions {
-            let in_service = image.broker(broker).is_some_and(|broker| !broker.fenced);
-            if in_service && !session.fencing && session.expires_at(self.timeout) <= now {
-                session.fencing = true;
+            let is_unfenced = image.broker(broker).is_some_and(|broker| !broker.fenced);
+            if is_unfenced && !session.is_fencing_pending && session.expires_at(self.timeout) <= now
+            {
+                session.is_fencing_pending = true;
                 session.has_expired = true;
                 expired.push(broker);
             }
@@ -434,7 +433,8 @@ impl BrokerSessions {
     /// Returns the brokers that this controller fenced only because their heartbeats stopped.
     pub(crate) fn fenced_by_timeout(&self) -> Vec<BrokerId> {
         let sessions = self.sessions.iter();
-        let silent = sessions.filter(|(_, it)| it.has_expired && !it.fencing && !it.has_ended);
+        let silent =
+            sessions.filter(|(_, it)| it.has_expired && !it.is_fencing_pending && !it.has_ended);
         silent.map(|(id, _)| *id).collect()
     }
 
@@ -447,11 +447,11 @@ impl BrokerSessions {
 
     /// When the next broker is due to be fenced.
     pub(crate) fn next_deadline(&self, image: &Image) -> Instant {
-        let in_service = |id: &BrokerId| image.broker(*id).is_some_and(|broker| !broker.fenced);
+        let is_unfenced = |id: &BrokerId| image.broker(*id).is_some_and(|broker| !broker.fenced);
         let ends = self
             .sessions
             .iter()
-            .filter(|(id, session)| !session.fencing && in_service(id))
+            .filter(|(id, session)| !session.is_fencing_pending && is_unfenced(id))
             .map(|(_, session)| session.expires_at(self.timeout));
         let first = ends.min().unwrap_or(Instant::NEVER);
         first.max(self.fence_not_before)
@@ -466,8 +466,7 @@ mod tests {
     const EPOCH: BrokerEpoch = BrokerEpoch(9);
 
     /// Returns the length of a 3 s session after heartbeats at these intervals.
-    // RENAME session_after session_timeout_after
-    fn session_after(intervals_ms: &[u64]) -> Duration {
+    fn session_timeout_after(intervals_ms: &[u64]) -> Duration {
         let mut sessions = BrokerSessions::new(Duration::from_secs(3));
         let mut now = Instant(0);
         for &interval in intervals_ms {
@@ -482,8 +481,8 @@ mod tests {
     #[test]
     fn long_heartbeat_interval_extends_session_but_outage_does_not() {
         let outages = [500, 500, 60_000].repeat(5);
-        assert_eq!(session_after(&outages), Duration::from_secs(3));
-        assert!(session_after(&[5000; 30]) > Duration::from_secs(5));
+        assert_eq!(session_timeout_after(&outages), Duration::from_secs(3));
+        assert!(session_timeout_after(&[5000; 30]) > Duration::from_secs(5));
     }
 
     #[test]
@@ -498,12 +497,21 @@ mod tests {
             ..BrokerReport::default()
         };
         sessions.set_report(BrokerId(5), report.clone(), begin);
-        assert_eq!(sessions.sessions[&BROKER].length(timeout), timeout);
+        assert_eq!(
+            sessions.sessions[&BROKER].effective_timeout(timeout),
+            timeout
+        );
         sessions.set_report(BrokerId(6), report.clone(), begin);
-        assert_eq!(sessions.sessions[&BROKER].length(timeout), timeout / 3);
+        assert_eq!(
+            sessions.sessions[&BROKER].effective_timeout(timeout),
+            timeout / 3
+        );
         sessions.touch(BROKER, EPOCH, Offset(0), ConnectionId(1), begin);
         sessions.set_report(BrokerId(5), report, begin);
-        assert_eq!(sessions.sessions[&BROKER].length(timeout), timeout);
+        assert_eq!(
+            sessions.sessions[&BROKER].effective_timeout(timeout),
+            timeout
+        );
     }
 
     #[test]
@@ -531,6 +539,3 @@ mod tests {
         assert_eq!(after, RegisteredProcess::WithoutSession);
     }
 }
-// RENAME all own local_id
-// RENAME all in_service is_unfenced
-// RENAME all may_run possibly_running

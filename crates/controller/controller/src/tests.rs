@@ -35,8 +35,7 @@ use types::{
 
 use crate::{Controller, ControllerSettings};
 
-// RENAME CLUSTER CLUSTER_ID
-const CLUSTER: &str = "abcdefghijklmnopqrstuv";
+const CLUSTER_ID: &str = "abcdefghijklmnopqrstuv";
 
 struct Fixture {
     controller: Controller,
@@ -48,8 +47,7 @@ struct Fixture {
     _directory: LogDirectory,
 }
 
-// RENAME bytes reply_bytes
-fn bytes(reply: Reply) -> Bytes {
+fn reply_bytes(reply: Reply) -> Bytes {
     match reply {
         Reply::Now(frame) => frame.into_bytes().expect("in memory or on disk"),
         other => panic!("expected a response, got {other:?}"),
@@ -61,7 +59,11 @@ impl Fixture {
         Self::start_with(path, at_ms, |_| {})
     }
 
-    fn start_with(path: &Path, at_ms: u64, set: impl FnOnce(&mut ControllerSettings)) -> Self {
+    fn start_with(
+        path: &Path,
+        at_ms: u64,
+        configure: impl FnOnce(&mut ControllerSettings),
+    ) -> Self {
         let disk: Arc<dyn Disk> = Arc::new(OsDisk);
         let now = Now {
             instant: Instant(at_ms * 1_000_000),
@@ -69,7 +71,7 @@ impl Fixture {
         };
         let files = Arc::new(FileCache::new(Arc::clone(&disk), 100));
         let identity = ClusterIdentity {
-            cluster_id: Some(CLUSTER.to_owned()),
+            cluster_id: Some(CLUSTER_ID.to_owned()),
             node_id: BrokerId(1),
         };
         let directory =
@@ -90,16 +92,16 @@ impl Fixture {
             BTreeMap::from([(BrokerId(1), endpoint)]),
             path.join("__cluster_metadata-0"),
             Uuid::from_u128(7_000_000 << 64),
-            CLUSTER.to_owned(),
+            CLUSTER_ID.to_owned(),
         );
-        settings.cluster_id = Some(CLUSTER.to_owned());
-        set(&mut settings);
+        settings.cluster_id = Some(CLUSTER_ID.to_owned());
+        configure(&mut settings);
         let mut out = Vec::new();
         let controller =
             Controller::embedded(settings, disk, Arc::new(OsEntropy), log, now, &mut out);
         let controller = controller.expect("a controller");
         let replies = BTreeMap::new();
-        let mut bench = Self {
+        let mut fixture = Self {
             controller,
             now,
             out,
@@ -107,9 +109,9 @@ impl Fixture {
             sent: 0,
             _directory: directory,
         };
-        bench.controller.tick(bench.now, &mut bench.out);
-        bench.process_outputs();
-        bench
+        fixture.controller.tick(fixture.now, &mut fixture.out);
+        fixture.process_outputs();
+        fixture
     }
 
     /// Runs disk jobs and collects responses until no output is left.
@@ -133,7 +135,7 @@ impl Fixture {
                         );
                     }
                     Output::Reply(id, reply) => {
-                        self.replies.insert(id.sequence, bytes(reply));
+                        self.replies.insert(id.sequence, reply_bytes(reply));
                     }
                     Output::WakeAt(_) => {}
                     other => panic!("a lone controller does not need {other:?}"),
@@ -170,7 +172,7 @@ impl Fixture {
         {
             Reply::Later => {}
             reply => {
-                self.replies.insert(sequence, bytes(reply));
+                self.replies.insert(sequence, reply_bytes(reply));
             }
         }
         self.process_outputs();
@@ -200,7 +202,7 @@ impl Fixture {
             4,
             &BrokerRegistrationRequest {
                 broker_id: 1,
-                cluster_id: CLUSTER.into(),
+                cluster_id: CLUSTER_ID.into(),
                 incarnation_id: Uuid::from_u128(incarnation << 64),
                 listeners: vec![Listener {
                     name: "PLAINTEXT".into(),
@@ -266,8 +268,10 @@ impl Fixture {
         self.take_response::<FetchRequest>(17, sequence)
     }
 
-    // RENAME create create_topic
-    fn create(&mut self, name: &str) -> protocol::messages::create_topics::CreateTopicsResponse {
+    fn create_topic(
+        &mut self,
+        name: &str,
+    ) -> protocol::messages::create_topics::CreateTopicsResponse {
         let topic = CreatableTopic {
             name: name.into(),
             num_partitions: 3,
@@ -282,8 +286,7 @@ impl Fixture {
     }
 }
 
-// RENAME end_of end_offset_and_high_watermark
-fn end_of(response: &FetchResponse) -> (i64, i64) {
+fn end_offset_and_high_watermark(response: &FetchResponse) -> (i64, i64) {
     let partition = &response.responses[0].partitions[0];
     let records = partition
         .records
@@ -298,11 +301,11 @@ fn end_of(response: &FetchResponse) -> (i64, i64) {
 #[test]
 fn single_voter_becomes_active_on_first_tick() {
     let directory = tempfile::tempdir().expect("a directory");
-    let bench = Fixture::start(directory.path(), 0);
-    assert!(bench.controller.is_active());
-    assert_eq!(bench.controller.cluster_id().as_deref(), Some(CLUSTER));
+    let fixture = Fixture::start(directory.path(), 0);
+    assert!(fixture.controller.is_active());
+    assert_eq!(fixture.controller.cluster_id().as_deref(), Some(CLUSTER_ID));
     assert_eq!(
-        bench.controller.image().feature_level("metadata.version"),
+        fixture.controller.image().feature_level("metadata.version"),
         33
     );
 }
@@ -310,22 +313,22 @@ fn single_voter_becomes_active_on_first_tick() {
 #[test]
 fn registered_broker_is_unfenced_and_leads_new_topic() {
     let directory = tempfile::tempdir().expect("a directory");
-    let mut bench = Fixture::start(directory.path(), 0);
-    let registered = bench.register(3);
+    let mut fixture = Fixture::start(directory.path(), 0);
+    let registered = fixture.register(3);
     assert_eq!(registered.error_code, 0);
     assert!(
-        bench
+        fixture
             .controller
             .image()
             .broker(BrokerId(1))
             .expect("registered")
             .fenced
     );
-    let heartbeat = bench.heartbeat(registered.broker_epoch);
+    let heartbeat = fixture.heartbeat(registered.broker_epoch);
     assert_eq!((heartbeat.error_code, heartbeat.is_fenced), (0, false));
-    let created = bench.create("orders");
+    let created = fixture.create_topic("orders");
     assert_eq!(created.topics[0].error_code, 0, "{created:?}");
-    let image = bench.controller.image();
+    let image = fixture.controller.image();
     let topic = image.topic("orders").expect("a topic");
     assert_eq!(topic.id, created.topics[0].topic_id);
     assert_eq!(
@@ -335,7 +338,7 @@ fn registered_broker_is_unfenced_and_leads_new_topic() {
             .leader,
         BrokerId(1)
     );
-    let again = bench.create("orders");
+    let again = fixture.create_topic("orders");
     assert_eq!(
         again.topics[0].error_code,
         ErrorCode::TopicAlreadyExists.code()
@@ -345,33 +348,36 @@ fn registered_broker_is_unfenced_and_leads_new_topic() {
 #[test]
 fn metadata_fetch_stops_at_high_watermark_and_wakes_on_commit() {
     let directory = tempfile::tempdir().expect("a directory");
-    let mut bench = Fixture::start(directory.path(), 0);
-    let sequence = bench.fetch(0, 0);
-    let fenced = bench.take_fetch_response(sequence).expect("a response");
+    let mut fixture = Fixture::start(directory.path(), 0);
+    let sequence = fixture.fetch(0, 0);
+    let fenced = fixture.take_fetch_response(sequence).expect("a response");
     let partition = &fenced.responses[0].partitions[0];
     assert_eq!(partition.error_code, ErrorCode::FencedLeaderEpoch.code());
     let leader = &partition.current_leader;
     assert_eq!((leader.leader_id, leader.leader_epoch), (1, 1));
-    let sequence = bench.fetch(0, 1);
-    let first = bench.take_fetch_response(sequence).expect("a response");
-    let (end, high_watermark) = end_of(&first);
+    let sequence = fixture.fetch(0, 1);
+    let first = fixture.take_fetch_response(sequence).expect("a response");
+    let (end, high_watermark) = end_offset_and_high_watermark(&first);
     assert_eq!(end, high_watermark);
     assert!(end > 5);
-    let waiting = bench.fetch(end, 1);
+    let waiting = fixture.fetch(end, 1);
     assert!(
-        bench.take_fetch_response(waiting).is_none(),
+        fixture.take_fetch_response(waiting).is_none(),
         "there is nothing yet"
     );
-    bench.register(3);
-    let news = bench
+    fixture.register(3);
+    let woken = fixture
         .take_fetch_response(waiting)
         .expect("woken by the commit");
-    assert_eq!(end_of(&news).0, end_of(&news).1);
-    let waiting = bench.fetch(end_of(&news).0, 1);
-    bench.advance(Duration::from_millis(500));
     assert_eq!(
-        end_of(
-            &bench
+        end_offset_and_high_watermark(&woken).0,
+        end_offset_and_high_watermark(&woken).1
+    );
+    let waiting = fixture.fetch(end_offset_and_high_watermark(&woken).0, 1);
+    fixture.advance(Duration::from_millis(500));
+    assert_eq!(
+        end_offset_and_high_watermark(
+            &fixture
                 .take_fetch_response(waiting)
                 .expect("the fetch has timed out")
         )
@@ -383,24 +389,24 @@ fn metadata_fetch_stops_at_high_watermark_and_wakes_on_commit() {
 #[test]
 fn expired_session_fences_broker_and_heartbeat_unfences_it() {
     let directory = tempfile::tempdir().expect("a directory");
-    let mut bench = Fixture::start(directory.path(), 0);
-    let epoch = bench.register(3).broker_epoch;
-    bench.heartbeat(epoch);
-    bench.create("orders");
-    bench.advance(Duration::from_millis(2_999));
-    let in_service = |bench: &Fixture| bench.controller.image().is_active(BrokerId(1));
-    assert!(in_service(&bench));
-    bench.advance(Duration::from_millis(1));
-    assert!(!in_service(&bench));
-    let image = bench.controller.image();
+    let mut fixture = Fixture::start(directory.path(), 0);
+    let epoch = fixture.register(3).broker_epoch;
+    fixture.heartbeat(epoch);
+    fixture.create_topic("orders");
+    fixture.advance(Duration::from_millis(2_999));
+    let is_active = |fixture: &Fixture| fixture.controller.image().is_active(BrokerId(1));
+    assert!(is_active(&fixture));
+    fixture.advance(Duration::from_millis(1));
+    assert!(!is_active(&fixture));
+    let image = fixture.controller.image();
     let partition = image
         .topic("orders")
         .expect("a topic")
         .partition(PartitionIndex(0))
         .cloned();
     assert_eq!(partition.expect("a partition").leader, BrokerId::NONE);
-    assert!(!bench.heartbeat(epoch).is_fenced);
-    let image = bench.controller.image();
+    assert!(!fixture.heartbeat(epoch).is_fenced);
+    let image = fixture.controller.image();
     let partition = image
         .topic("orders")
         .expect("a topic")
@@ -412,32 +418,32 @@ fn expired_session_fences_broker_and_heartbeat_unfences_it() {
 #[test]
 fn paused_controller_extends_sessions_before_fencing() {
     let directory = tempfile::tempdir().expect("a directory");
-    let mut bench = Fixture::start(directory.path(), 0);
-    let epoch = bench.register(3).broker_epoch;
-    bench.heartbeat(epoch);
-    bench.advance(Duration::from_secs(10));
-    let in_service = |bench: &Fixture| bench.controller.image().is_active(BrokerId(1));
-    assert!(in_service(&bench), "heartbeats may be waiting unread");
-    bench.advance(Duration::from_millis(999));
-    assert!(in_service(&bench));
-    bench.advance(Duration::from_millis(1));
-    assert!(!in_service(&bench), "no heartbeat arrived");
+    let mut fixture = Fixture::start(directory.path(), 0);
+    let epoch = fixture.register(3).broker_epoch;
+    fixture.heartbeat(epoch);
+    fixture.advance(Duration::from_secs(10));
+    let is_active = |fixture: &Fixture| fixture.controller.image().is_active(BrokerId(1));
+    assert!(is_active(&fixture), "heartbeats may be waiting unread");
+    fixture.advance(Duration::from_millis(999));
+    assert!(is_active(&fixture));
+    fixture.advance(Duration::from_millis(1));
+    assert!(!is_active(&fixture), "no heartbeat arrived");
 }
 
 #[test]
 fn restart_keeps_metadata_and_local_broker_registers_immediately() {
     let directory = tempfile::tempdir().expect("a directory");
     let id = {
-        let mut bench = Fixture::start(directory.path(), 0);
-        let epoch = bench.register(3).broker_epoch;
-        bench.heartbeat(epoch);
-        bench.create("orders").topics[0].topic_id
+        let mut fixture = Fixture::start(directory.path(), 0);
+        let epoch = fixture.register(3).broker_epoch;
+        fixture.heartbeat(epoch);
+        fixture.create_topic("orders").topics[0].topic_id
     };
-    let mut bench = Fixture::start(directory.path(), 10_000);
-    assert!(bench.controller.is_active());
-    assert_eq!(bench.controller.leader().0.0, 2);
+    let mut fixture = Fixture::start(directory.path(), 10_000);
+    assert!(fixture.controller.is_active());
+    assert_eq!(fixture.controller.leader().0.0, 2);
     assert_eq!(
-        bench
+        fixture
             .controller
             .image()
             .topic("orders")
@@ -446,18 +452,18 @@ fn restart_keeps_metadata_and_local_broker_registers_immediately() {
         id
     );
     assert_eq!(
-        bench.register(4).error_code,
+        fixture.register(4).error_code,
         0,
         "the previous incarnation has exited"
     );
-    let refused = bench.heartbeat(3);
-    assert_eq!(refused.error_code, ErrorCode::StaleBrokerEpoch.code());
+    let rejected = fixture.heartbeat(3);
+    assert_eq!(rejected.error_code, ErrorCode::StaleBrokerEpoch.code());
 }
 
 #[test]
 fn forwarded_request_gets_envelope_response() {
     let directory = tempfile::tempdir().expect("a directory");
-    let mut bench = Fixture::start(directory.path(), 0);
+    let mut fixture = Fixture::start(directory.path(), 0);
     let request = DescribeQuorumRequest {
         topics: vec![TopicData {
             topic_name: "__cluster_metadata".into(),
@@ -471,9 +477,9 @@ fn forwarded_request_gets_envelope_response() {
             request_principal: Some(encode_principal(&Principal::anonymous()).expect("short")),
             client_host_address: Bytes::from_static(&[127, 0, 0, 1]),
         };
-        let answer = bench.call(0, &envelope);
-        assert_eq!(answer.error_code, 0);
-        let described = answer.response_data.expect("a response");
+        let response = fixture.call(0, &envelope);
+        assert_eq!(response.error_code, 0);
+        let described = response.response_data.expect("a response");
         let (correlation, described) =
             decode_response::<DescribeQuorumRequest>(version, described).expect("a response");
         assert_eq!(correlation, 77);
@@ -490,33 +496,33 @@ fn forwarded_request_gets_envelope_response() {
         request_principal: Some(encode_principal(&Principal::user("alice")).expect("short")),
         client_host_address: Bytes::from_static(&[127, 0, 0, 1]),
     };
-    let refused = bench.call(0, &envelope);
-    assert_eq!(refused.error_code, ErrorCode::InvalidRequest.code());
+    let rejected = fixture.call(0, &envelope);
+    assert_eq!(rejected.error_code, ErrorCode::InvalidRequest.code());
     for principal in [None, Some(Bytes::from_static(b"alice"))] {
-        let nobody = EnvelopeRequest {
+        let without_principal = EnvelopeRequest {
             request_principal: principal,
             ..envelope.clone()
         };
-        let refused = bench.call(0, &nobody);
+        let rejected = fixture.call(0, &without_principal);
         let error = ErrorCode::PrincipalDeserializationFailure;
-        assert_eq!(refused.error_code, error.code());
+        assert_eq!(rejected.error_code, error.code());
     }
 }
 
 #[test]
 fn batched_requests_get_separate_responses() {
     let directory = tempfile::tempdir().expect("a directory");
-    let mut bench = Fixture::start(directory.path(), 0);
-    let epoch = bench.register(3).broker_epoch;
-    bench.heartbeat(epoch);
-    let before = bench.controller.image().position().offset;
+    let mut fixture = Fixture::start(directory.path(), 0);
+    let epoch = fixture.register(3).broker_epoch;
+    fixture.heartbeat(epoch);
+    let before = fixture.controller.image().position().offset;
     let from = ConnectionInfo::anonymous(
         ConnectionId(1),
         "CONTROLLER".into(),
         true,
         "localhost".into(),
     );
-    let first = bench.sent;
+    let first = fixture.sent;
     for name in ["a", "b", "a"] {
         let topic = CreatableTopic {
             name: name.into(),
@@ -531,44 +537,44 @@ fn batched_requests_get_separate_responses() {
         let frame = encode_request(7, 5, None, &request).expect("a request");
         let id = RequestId {
             connection: from.id,
-            sequence: bench.sent,
+            sequence: fixture.sent,
         };
-        bench.sent += 1;
+        fixture.sent += 1;
         let frame = frame.into_bytes().expect("in memory");
-        let reply = bench
+        let reply = fixture
             .controller
-            .handle(bench.now, &from, id, frame, &mut bench.out);
+            .handle(fixture.now, &from, id, frame, &mut fixture.out);
         assert!(matches!(reply, Reply::Later));
     }
-    bench.process_outputs();
+    fixture.process_outputs();
     let codes: Vec<_> = (first..first + 3)
         .map(|sequence| {
-            let answer = bench
+            let response = fixture
                 .take_response::<CreateTopicsRequest>(7, sequence)
                 .expect("a response");
-            answer.topics[0].error_code
+            response.topics[0].error_code
         })
         .collect();
     assert_eq!(codes, [0, 0, ErrorCode::TopicAlreadyExists.code()]);
-    let image = bench.controller.image();
+    let image = fixture.controller.image();
     assert_eq!(image.position().offset - before, 4);
     let request = AlterConfigsRequest::default();
-    assert!(bench.call(2, &request).responses.is_empty());
+    assert!(fixture.call(2, &request).responses.is_empty());
 }
 
 /// Set `HIGHWATER_METADATA_DIR` to keep the directory for inspection with Kafka's tools.
 #[test]
 fn log_and_snapshot_use_kafka_file_names() {
     let temporary = tempfile::tempdir().expect("a directory");
-    let named = std::env::var_os("HIGHWATER_METADATA_DIR");
-    let path = named.map_or_else(|| temporary.path().to_owned(), std::path::PathBuf::from);
-    let mut bench = Fixture::start(&path, 0);
-    let epoch = bench.register(3).broker_epoch;
-    bench.heartbeat(epoch);
-    bench.create("orders");
-    bench.advance(Duration::from_secs(4_000));
-    bench.heartbeat(epoch);
-    bench.create("payments");
+    let configured = std::env::var_os("HIGHWATER_METADATA_DIR");
+    let path = configured.map_or_else(|| temporary.path().to_owned(), std::path::PathBuf::from);
+    let mut fixture = Fixture::start(&path, 0);
+    let epoch = fixture.register(3).broker_epoch;
+    fixture.heartbeat(epoch);
+    fixture.create_topic("orders");
+    fixture.advance(Duration::from_secs(4_000));
+    fixture.heartbeat(epoch);
+    fixture.create_topic("payments");
     let entries = std::fs::read_dir(path.join("__cluster_metadata-0")).expect("a directory");
     let names = entries.map(|entry| entry.expect("an entry").file_name());
     let names: Vec<_> = names
@@ -587,11 +593,3 @@ fn log_and_snapshot_use_kafka_file_names() {
     let is_snapshot = |name: &&String| name.len() == 42 && name.ends_with("-0000000001.checkpoint");
     assert_eq!(names.iter().filter(is_snapshot).count(), 1, "{names:?}");
 }
-// RENAME all bench fixture
-// RENAME all answer response
-// RENAME all refused rejected
-// RENAME all news woken
-// RENAME all named configured
-// RENAME all nobody without_principal
-// RENAME all in_service is_active
-// RENAME all set configure

@@ -21,8 +21,7 @@ fn start_cluster(seed: u64) -> Cluster {
     cluster
 }
 
-// RENAME in_service is_broker_active
-fn in_service(cluster: &Cluster, broker: BrokerId) -> bool {
+fn is_broker_active(cluster: &Cluster, broker: BrokerId) -> bool {
     let active = cluster.active().expect("an active controller");
     cluster.controller(active).image().is_active(broker)
 }
@@ -34,13 +33,13 @@ fn controller_failover_is_fast_and_keeps_acknowledged_topics() {
     cluster.run_until("brokers are in service", ms(2_000), |cluster| {
         broker_ids()
             .into_iter()
-            .all(|broker| in_service(cluster, broker))
+            .all(|broker| is_broker_active(cluster, broker))
     });
     cluster.crash(active, Crash::Process);
-    let took = cluster.run_until("another is active", ms(1_000), |cluster| {
+    let elapsed = cluster.run_until("another is active", ms(1_000), |cluster| {
         cluster.active().is_some_and(|other| other != active)
     });
-    assert!(took < ms(150), "after {took:?}");
+    assert!(elapsed < ms(150), "after {elapsed:?}");
     let acknowledged = cluster.acknowledged();
     cluster.run_until("topics are created again", ms(2_000), |cluster| {
         cluster.acknowledged() > acknowledged + 3
@@ -48,7 +47,7 @@ fn controller_failover_is_fast_and_keeps_acknowledged_topics() {
     assert!(
         broker_ids()
             .into_iter()
-            .all(|broker| in_service(&cluster, broker)),
+            .all(|broker| is_broker_active(&cluster, broker)),
         "none was fenced"
     );
     cluster.start(active);
@@ -64,44 +63,49 @@ fn controller_failover_is_fast_and_keeps_acknowledged_topics() {
 #[test]
 fn crashed_broker_is_fenced_immediately_and_hung_broker_after_timeout() {
     let mut cluster = start_cluster(2);
-    let [_, dies, hangs] = broker_ids();
+    let [_, crashed, hung] = broker_ids();
     cluster.run_until("brokers are in service", ms(2_000), |cluster| {
         broker_ids()
             .into_iter()
-            .all(|broker| in_service(cluster, broker))
+            .all(|broker| is_broker_active(cluster, broker))
     });
-    cluster.crash(dies, Crash::Process);
-    let took = cluster.run_until("it is fenced", ms(1_000), |cluster| {
-        !in_service(cluster, dies)
+    cluster.crash(crashed, Crash::Process);
+    let elapsed = cluster.run_until("it is fenced", ms(1_000), |cluster| {
+        !is_broker_active(cluster, crashed)
     });
-    assert!(took < ms(100), "after {took:?}");
-    let process = cluster.process(hangs);
+    assert!(elapsed < ms(100), "after {elapsed:?}");
+    let process = cluster.process(hung);
     cluster.simulation.pause(process, ms(10_000));
-    let took = cluster.run_until("it is fenced", ms(5_000), |cluster| {
-        !in_service(cluster, hangs)
+    let elapsed = cluster.run_until("it is fenced", ms(5_000), |cluster| {
+        !is_broker_active(cluster, hung)
     });
-    assert!(took > ms(2_500) && took < ms(3_300), "after {took:?}");
-    cluster.start(dies);
-    cluster.run_until("it is back", ms(1_000), |cluster| in_service(cluster, dies));
+    assert!(
+        elapsed > ms(2_500) && elapsed < ms(3_300),
+        "after {elapsed:?}"
+    );
+    cluster.start(crashed);
+    cluster.run_until("it is back", ms(1_000), |cluster| {
+        is_broker_active(cluster, crashed)
+    });
 }
 
 #[test]
 fn new_controller_fences_broker_that_crashed_with_its_predecessor() {
     let mut cluster = start_cluster(3);
-    let dies = broker_ids()[2];
+    let crashed = broker_ids()[2];
     cluster.run_until("it is in service", ms(2_000), |cluster| {
-        in_service(cluster, dies)
+        is_broker_active(cluster, crashed)
     });
     let active = cluster.active().expect("one");
     cluster.crash(active, Crash::Process);
-    cluster.crash(dies, Crash::Process);
+    cluster.crash(crashed, Crash::Process);
     cluster.run_until("another is active", ms(1_000), |cluster| {
         cluster.active().is_some()
     });
-    let took = cluster.run_until("it is fenced", ms(1_000), |cluster| {
-        !in_service(cluster, dies)
+    let elapsed = cluster.run_until("it is fenced", ms(1_000), |cluster| {
+        !is_broker_active(cluster, crashed)
     });
-    assert!(took < ms(150), "after {took:?}");
+    assert!(elapsed < ms(150), "after {elapsed:?}");
 }
 
 #[test]
@@ -110,17 +114,16 @@ fn active_controller_transfers_leadership_on_shutdown() {
     let active = cluster.active().expect("one");
     let process = cluster.process(active);
     cluster.simulation.stop(process, 0);
-    let took = cluster.run_until("another is active", ms(500), |cluster| {
+    let elapsed = cluster.run_until("another is active", ms(500), |cluster| {
         cluster.active().is_some_and(|other| other != active)
     });
-    assert!(took < ms(100), "after {took:?}");
+    assert!(elapsed < ms(100), "after {elapsed:?}");
     cluster.run_until("it has stopped", ms(1_000), |cluster| {
         cluster.simulation.has_stopped(process, 0)
     });
 }
 
-// RENAME history run_random_faults
-fn history(seed: u64) {
+fn run_random_faults(seed: u64) {
     let mut cluster = Cluster::new(seed);
     cluster.start_all();
     cluster.run_for(ms(1_000));
@@ -164,9 +167,6 @@ fn history(seed: u64) {
 #[test]
 fn controllers_converge_after_random_faults() {
     for seed in 100..125 {
-        history(seed);
+        run_random_faults(seed);
     }
 }
-// RENAME all dies crashed
-// RENAME all hangs hung
-// RENAME all took elapsed

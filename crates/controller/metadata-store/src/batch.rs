@@ -47,7 +47,7 @@ pub fn encode_batch(
 pub fn decode_batch(batch: &Batch) -> Result<CommittedBatch, BatchDecodeError> {
     let header = *batch.header();
     let base_offset = header.base_offset;
-    let at = |error: &dyn fmt::Display| {
+    let decode_error = |error: &dyn fmt::Display| {
         BatchDecodeError(format!(
             "the metadata batch at offset {base_offset} cannot be read: {error}"
         ))
@@ -56,11 +56,11 @@ pub fn decode_batch(batch: &Batch) -> Result<CommittedBatch, BatchDecodeError> {
     if !header.is_control() {
         for record in batch
             .records(DECOMPRESSED_BYTES_MAX)
-            .map_err(|error| at(&error))?
+            .map_err(|error| decode_error(&error))?
         {
-            let record = record.map_err(|error| at(&error))?;
+            let record = record.map_err(|error| decode_error(&error))?;
             let value = record.value.unwrap_or_default();
-            records.push(Record::decode(value).map_err(|error| at(&error))?);
+            records.push(Record::decode(value).map_err(|error| decode_error(&error))?);
         }
     }
     Ok(CommittedBatch {
@@ -71,4 +71,3 @@ pub fn decode_batch(batch: &Batch) -> Result<CommittedBatch, BatchDecodeError> {
         records,
     })
 }
-// RENAME all at decode_error

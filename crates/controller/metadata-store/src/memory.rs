@@ -88,8 +88,7 @@ impl SharedState {
         member.events.push_back((at, event));
     }
 
-    // RENAME report_log queue_new_batches
-    fn report_log(&mut self, now: Instant, to: BrokerId) {
+    fn queue_new_batches(&mut self, now: Instant, to: BrokerId) {
         let from = self
             .members
             .get(&to)
@@ -114,10 +113,10 @@ impl SharedState {
         self.epoch = self.epoch.next();
         self.leader = Some(winner);
         let epoch = self.epoch;
-        self.report_log(now, winner);
+        self.queue_new_batches(now, winner);
         self.queue_event(now, winner, StoreEvent::Elected { epoch });
-        let everyone: Vec<_> = self.members.keys().copied().collect();
-        for member in everyone {
+        let member_ids: Vec<_> = self.members.keys().copied().collect();
+        for member in member_ids {
             self.queue_event(
                 now,
                 member,
@@ -130,10 +129,10 @@ impl SharedState {
     }
 
     fn depose(&mut self, now: Instant) {
-        if let Some(holder) = self.leader.take() {
+        if let Some(leader_id) = self.leader.take() {
             let epoch = self.epoch;
-            self.queue_event(now, holder, StoreEvent::LeadershipLost { epoch });
-            self.candidates.push_back(holder);
+            self.queue_event(now, leader_id, StoreEvent::LeadershipLost { epoch });
+            self.candidates.push_back(leader_id);
         }
         self.elect(now);
     }
@@ -201,10 +200,10 @@ impl Memory {
     /// and its next process receives the log from the beginning.
     pub fn leave(&self, now: Instant) {
         let mut shared = self.lock();
-        let gone = self.member;
-        shared.candidates.retain(|contender| *contender != gone);
-        shared.members.insert(gone, Member::default());
-        if shared.leader == Some(gone) {
+        let leaving = self.member;
+        shared.candidates.retain(|candidate| *candidate != leaving);
+        shared.members.insert(leaving, Member::default());
+        if shared.leader == Some(leaving) {
             shared.leader = None;
             shared.elect(now);
         }
@@ -213,21 +212,20 @@ impl Memory {
     /// Notifies all members that a broker's session has started or ended.
     pub fn set_session_alive(&self, now: Instant, broker: BrokerId, up: bool) {
         let mut shared = self.lock();
-        let everyone: Vec<_> = shared.members.keys().copied().collect();
-        for member in everyone {
+        let member_ids: Vec<_> = shared.members.keys().copied().collect();
+        for member in member_ids {
             shared.queue_event(now, member, StoreEvent::Session { broker, up });
         }
     }
 
-    // RENAME local known leader_end
     fn deliver(&self, now: Instant, effects: &mut Effects) {
         let mut shared = self.lock();
-        shared.report_log(now, self.member);
+        shared.queue_new_batches(now, self.member);
         // As in a quorum, followers never learn of a commit before the leader does.
-        let holder = shared.leader.filter(|holder| *holder != self.member);
-        let known = holder.and_then(|holder| Some(shared.members.get(&holder)?.end));
+        let leader_id = shared.leader.filter(|leader_id| *leader_id != self.member);
+        let leader_end = leader_id.and_then(|leader_id| Some(shared.members.get(&leader_id)?.end));
         let is_early = |event: &StoreEvent| match event {
-            StoreEvent::Batch(batch) => known.is_some_and(|end| batch.last_offset >= end),
+            StoreEvent::Batch(batch) => leader_end.is_some_and(|end| batch.last_offset >= end),
             _ => false,
         };
         let Some(member) = shared.members.get_mut(&self.member) else {
@@ -268,15 +266,15 @@ impl Store for Memory {
     ) {
         let mut shared = self.lock();
         let requested = records.len();
-        let held = shared.leader == Some(self.member) && shared.epoch == epoch;
+        let is_leader = shared.leader == Some(self.member) && shared.epoch == epoch;
         let unknown = shared.faults.unknown_one_in;
         let unknown = shared.one_in(unknown);
-        let mut kept = if held { requested } else { 0 };
-        if held && unknown && shared.one_in(2) {
+        let mut kept = if is_leader { requested } else { 0 };
+        if is_leader && unknown && shared.one_in(2) {
             kept = 0;
-        } else if held && !unknown && requested > 1 {
-            let cut = shared.faults.partial_one_in;
-            if shared.one_in(cut) {
+        } else if is_leader && !unknown && requested > 1 {
+            let partial_odds = shared.faults.partial_one_in;
+            if shared.one_in(partial_odds) {
                 kept = usize::try_from(shared.next_random()).unwrap_or(0) % requested;
             }
         }
@@ -286,8 +284,8 @@ impl Store for Memory {
             0 => Offset(before.0 - 1),
             _ => shared.append(now.wall, records),
         };
-        shared.report_log(now.instant, self.member);
-        let event = if held && unknown {
+        shared.queue_new_batches(now.instant, self.member);
+        let event = if is_leader && unknown {
             StoreEvent::OutcomeUnknown { ticket }
         } else if kept == requested {
             StoreEvent::Committed {
@@ -310,7 +308,7 @@ impl Store for Memory {
         if shared.leader == Some(self.member) && shared.epoch == epoch {
             shared.depose(now.instant);
             let member = self.member;
-            shared.candidates.retain(|contender| *contender != member);
+            shared.candidates.retain(|candidate| *candidate != member);
         }
         drop(shared);
         self.deliver(now.instant, effects);
@@ -320,14 +318,13 @@ impl Store for Memory {
         self.lock().end
     }
 
-    // RENAME local known batches
     fn fetch(&mut self, _now: Now, fetch: &LogFetch, _effects: &mut Effects) -> FetchedLog {
         let shared = self.lock();
         let position = fetch.request.log_end;
         let member = shared.members.get(&self.member);
         let end = member.map_or(Offset::ZERO, |member| member.end);
         let fetch_epoch = ControllerEpoch(fetch.request.leader_epoch.0);
-        let answer = if fetch_epoch < shared.epoch {
+        let plan = if fetch_epoch < shared.epoch {
             FetchPlan::Rejected(QuorumError::Fenced)
         } else if fetch_epoch > shared.epoch {
             FetchPlan::Rejected(QuorumError::Unknown)
@@ -340,12 +337,12 @@ impl Store for Memory {
             FetchPlan::Read { until: end }
         };
         let mut records = Records::default();
-        if matches!(answer, FetchPlan::Read { .. }) {
+        if matches!(plan, FetchPlan::Read { .. }) {
             let from = shared
                 .log
                 .partition_point(|batch| batch.last_offset < position.offset);
-            let known = shared.log.iter().skip(from);
-            for batch in known.take_while(|batch| batch.last_offset < end) {
+            let batches = shared.log.iter().skip(from);
+            for batch in batches.take_while(|batch| batch.last_offset < end) {
                 let bytes = encode_batch(
                     batch.base_offset,
                     batch.epoch,
@@ -359,7 +356,7 @@ impl Store for Memory {
             }
         }
         FetchedLog {
-            outcome: answer,
+            outcome: plan,
             epoch: shared.epoch,
             leader: shared.leader,
             high_watermark: Some(end),
@@ -398,17 +395,9 @@ impl Store for Memory {
             return Instant::NEVER;
         };
         // Changes made by other members trigger no wakeup, so they must be polled for.
-        let look = member.polled_at + POLL_INTERVAL;
+        let next_poll = member.polled_at + POLL_INTERVAL;
         let next = member.events.front().map(|(at, _)| *at);
         next.filter(|at| *at > member.polled_at)
-            .map_or(look, |next| next.min(look))
+            .map_or(next_poll, |next| next.min(next_poll))
     }
 }
-// RENAME all everyone member_ids
-// RENAME all holder leader_id
-// RENAME all gone leaving
-// RENAME all contender candidate
-// RENAME all held is_leader
-// RENAME all cut partial_odds
-// RENAME all answer plan
-// RENAME all look next_poll

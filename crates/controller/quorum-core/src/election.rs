@@ -16,8 +16,7 @@ use crate::timeouts::{PRE_VOTE_DOUBLINGS_MAX, VOTE_DOUBLINGS_MAX};
 use crate::{Action, ElectionState, Failure, LogView, Quorum, Request, VoteRequest, VoteResponse};
 
 /// Maximum number of times that the backoff after lost elections doubles.
-// RENAME DOUBLINGS_MAX BACKOFF_DOUBLINGS_MAX
-const DOUBLINGS_MAX: u32 = 10;
+const BACKOFF_DOUBLINGS_MAX: u32 = 10;
 
 /// One round of pre-votes or votes.
 #[derive(Clone, Debug)]
@@ -66,11 +65,11 @@ impl Quorum {
         if let Some(at) = wait_until {
             match &mut self.role {
                 Role::Unattached {
-                    election_at: stand_at,
+                    election_at: start_at,
                 }
                 | Role::Resigned {
-                    election_at: stand_at,
-                } => *stand_at = at,
+                    election_at: start_at,
+                } => *start_at = at,
                 Role::Follower(follower) => follower.election_at = Some(at),
                 Role::Prospective(_) | Role::Candidate(_) | Role::Leader(_) => {}
             }
@@ -81,7 +80,7 @@ impl Quorum {
         election.follower = follower;
         // Keep in-flight fetches.
         self.in_flight
-            .retain(|_, (_, asked)| matches!(asked, RequestKind::Fetch | RequestKind::Snapshot));
+            .retain(|_, (_, kind)| matches!(kind, RequestKind::Fetch | RequestKind::Snapshot));
         self.role = Role::Prospective(election);
         self.request_votes(log, out);
         self.count_votes(now, log, out);
@@ -196,9 +195,9 @@ impl Quorum {
     fn count_votes(&mut self, now: Instant, log: &dyn LogView, out: &mut Vec<Action>) {
         // An empty log means that the quorum is being bootstrapped. That requires all voters,
         // because an absent one might hold records of an earlier quorum.
-        let founding = log.end().offset == Offset::ZERO;
+        let is_bootstrap = log.end().offset == Offset::ZERO;
         let voters = self.settings.voters.len();
-        let needed = if founding {
+        let needed = if is_bootstrap {
             voters
         } else {
             self.settings.majority()
@@ -219,9 +218,9 @@ impl Quorum {
             }
             Role::Candidate(election) if voters - election.rejected.len() < needed => {
                 self.lost_elections += 1;
-                let stand_at = now + self.backoff_after_loss();
+                let start_at = now + self.backoff_after_loss();
                 self.change_role(Role::Unattached {
-                    election_at: stand_at,
+                    election_at: start_at,
                 });
             }
             _ => {}
@@ -231,7 +230,10 @@ impl Quorum {
     /// Returns a random backoff after a lost election. Its range doubles with each consecutive
     /// loss, so that competing candidates stop splitting the vote.
     fn backoff_after_loss(&mut self) -> Duration {
-        let doublings = self.lost_elections.saturating_sub(1).min(DOUBLINGS_MAX);
+        let doublings = self
+            .lost_elections
+            .saturating_sub(1)
+            .min(BACKOFF_DOUBLINGS_MAX);
         let span = self.settings.election_timeout / 2 * 2_u32.pow(doublings);
         let longest = self.settings.election_backoff_max;
         let pause = RANK_STAGGER * self.rank() + self.random.below(span.min(longest));
@@ -245,18 +247,18 @@ impl Quorum {
         };
         let follower = election.follower.take();
         self.in_flight
-            .retain(|_, (_, asked)| matches!(asked, RequestKind::Fetch | RequestKind::Snapshot));
-        let stand_at = self.election_not_before.max(now);
+            .retain(|_, (_, kind)| matches!(kind, RequestKind::Fetch | RequestKind::Snapshot));
+        let start_at = self.election_not_before.max(now);
         self.role = match follower {
             // Keep treating the leader as dead, so that other members' pre-votes are granted.
             Some(mut follower) => {
-                follower.election_at = Some(stand_at);
+                follower.election_at = Some(start_at);
                 Role::Follower(follower)
             }
             None => {
                 let spread = self.random.below(self.settings.election_timeout / 4);
                 Role::Unattached {
-                    election_at: stand_at + spread,
+                    election_at: start_at + spread,
                 }
             }
         };
@@ -326,6 +328,3 @@ impl Quorum {
         self.persist_election(out);
     }
 }
-// RENAME all stand_at start_at
-// RENAME all asked kind
-// RENAME all founding is_bootstrap

@@ -46,10 +46,10 @@ struct Download {
 }
 
 impl Follower {
-    pub(crate) fn new(leader: BrokerId, greeted: bool, now: Instant) -> Self {
+    pub(crate) fn new(leader: BrokerId, knows_cluster_id: bool, now: Instant) -> Self {
         Self {
             leader,
-            knows_cluster_id: greeted,
+            knows_cluster_id,
             last_contact: now,
             election_at: None,
             retry_at: now,
@@ -165,11 +165,11 @@ impl Quorum {
             });
             return;
         }
-        let stand_at = (now + RANK_STAGGER * self.rank()).max(self.election_not_before);
+        let start_at = (now + RANK_STAGGER * self.rank()).max(self.election_not_before);
         if let Role::Follower(follower) = &mut self.role
             && follower.election_at.is_none()
         {
-            follower.election_at = Some(stand_at);
+            follower.election_at = Some(start_at);
         }
     }
 
@@ -204,7 +204,7 @@ impl Quorum {
         {
             return;
         }
-        let (asked, request) = match download {
+        let (kind, request) = match download {
             None => (RequestKind::Fetch, Request::Fetch(self.fetch_request(log))),
             Some(download) => {
                 let request = SnapshotRequest {
@@ -217,7 +217,7 @@ impl Quorum {
                 (RequestKind::Snapshot, Request::FetchSnapshot(request))
             }
         };
-        self.send(leader, asked, request, out);
+        self.send(leader, kind, request, out);
     }
 
     fn fetch_request(&self, log: &dyn LogView) -> FetchRequest {
@@ -332,8 +332,8 @@ impl Quorum {
     fn truncate(&mut self, diverging: LogPosition, log: &dyn LogView, out: &mut Vec<Action>) {
         let end = log.end().offset;
         let to = match log.epoch_end(diverging.epoch) {
-            Some(own) if own.epoch == diverging.epoch => own.offset.min(diverging.offset),
-            Some(own) => own.offset,
+            Some(local) if local.epoch == diverging.epoch => local.offset.min(diverging.offset),
+            Some(local) => local.offset,
             None => log.start(),
         };
         let to = to.min(end);
@@ -372,11 +372,11 @@ impl Quorum {
         let Some(download) = follower.download else {
             return;
         };
-        let fits = chunk.error.is_none()
+        let is_expected = chunk.error.is_none()
             && chunk.epoch == self.election.epoch
             && chunk.position == download.position
             && chunk.len > 0;
-        if !fits {
+        if !is_expected {
             // The snapshot may have been superseded. The next fetch names the current one.
             follower.download = None;
             return self.fetch_failed(now, Failure::TimedOut, log, out);
@@ -440,8 +440,3 @@ impl Quorum {
         }
     }
 }
-// RENAME all greeted knows_cluster_id
-// RENAME all stand_at start_at
-// RENAME all asked kind
-// RENAME all own local
-// RENAME all fits is_expected

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use types::{BrokerId, Instant, Offset};
 
-use crate::log_facts::{Validity, validate};
+use crate::log_view::{PositionValidity, validate_position};
 use crate::quorum::Role;
 use crate::{
     Action, FetchPlan, FetchRequest, LogView, Quorum, QuorumDescription, QuorumError,
@@ -109,17 +109,17 @@ impl Leader {
 
     /// Returns the latest time at which the leader had contact with a majority, including itself.
     fn last_majority_contact(&self, settings: &QuorumSettings) -> Instant {
-        let mut heard: Vec<_> = self
+        let mut contacts: Vec<_> = self
             .progress
             .values()
             .map(|progress| progress.last_contact)
             .collect();
-        heard.sort_unstable_by(|a, b| b.cmp(a));
+        contacts.sort_unstable_by(|a, b| b.cmp(a));
         // The leader itself counts towards the majority.
         settings
             .majority()
             .checked_sub(2)
-            .map_or(Instant::NEVER, |index| heard[index])
+            .map_or(Instant::NEVER, |index| contacts[index])
     }
 }
 
@@ -145,10 +145,13 @@ impl Quorum {
             return self.resign(now, out);
         }
         if leader.begin_epoch_at <= now {
-            let every = begin_epoch_interval(&self.settings);
-            leader.begin_epoch_at = now + every;
-            let silent =
-                |progress: &Progress| progress.last_fetch.is_none_or(|at| now.since(at) >= every);
+            let interval = begin_epoch_interval(&self.settings);
+            leader.begin_epoch_at = now + interval;
+            let silent = |progress: &Progress| {
+                progress
+                    .last_fetch
+                    .is_none_or(|at| now.since(at) >= interval)
+            };
             let silent: Vec<_> = leader
                 .progress
                 .iter()
@@ -172,7 +175,7 @@ impl Quorum {
         out: &mut Vec<Action>,
     ) -> FetchPlan {
         if self.fetch_error(request).is_none() {
-            let is_prefix = validate(log, request.log_end) == Validity::Valid;
+            let is_prefix = validate_position(log, request.log_end) == PositionValidity::Valid;
             self.record_fetch(now, request, is_prefix, log);
             self.advance_high_watermark(now, log, out);
         }
@@ -182,13 +185,13 @@ impl Quorum {
     /// Returns how to respond now to a fetch that was passed to [`Quorum::on_fetch`] earlier.
     #[must_use]
     pub fn plan_fetch_response(&self, request: &FetchRequest, log: &dyn LogView) -> FetchPlan {
-        if let Some(refusal) = self.fetch_error(request) {
-            return FetchPlan::Rejected(refusal);
+        if let Some(error) = self.fetch_error(request) {
+            return FetchPlan::Rejected(error);
         }
-        match validate(log, request.log_end) {
-            Validity::Diverging(end) => return FetchPlan::Diverging(end),
-            Validity::Snapshot(snapshot) => return FetchPlan::Snapshot(snapshot),
-            Validity::Valid => {}
+        match validate_position(log, request.log_end) {
+            PositionValidity::Diverging(end) => return FetchPlan::Diverging(end),
+            PositionValidity::Snapshot(snapshot) => return FetchPlan::Snapshot(snapshot),
+            PositionValidity::Valid => {}
         }
         let is_voter = |replica: BrokerId| self.settings.voters.contains(&replica);
         let until = if request.replica.is_some_and(is_voter) {
@@ -200,12 +203,12 @@ impl Quorum {
     }
 
     fn fetch_error(&self, request: &FetchRequest) -> Option<QuorumError> {
-        let own = self.membership.cluster_id.as_ref();
+        let local_id = self.membership.cluster_id.as_ref();
         if request
             .cluster_id
             .as_ref()
-            .is_some_and(|theirs| Some(theirs) != own)
-            && own.is_some()
+            .is_some_and(|remote_id| Some(remote_id) != local_id)
+            && local_id.is_some()
         {
             return Some(QuorumError::ClusterId);
         }
@@ -219,11 +222,11 @@ impl Quorum {
             return Some(QuorumError::NotLeader);
         }
         let end = request.log_end;
-        let sensible = end.offset >= Offset::ZERO
+        let is_valid = end.offset >= Offset::ZERO
             && end.epoch.0 >= 0
             && end.epoch <= request.leader_epoch
             && request.replica != Some(self.settings.node);
-        (!sensible).then_some(QuorumError::Invalid)
+        (!is_valid).then_some(QuorumError::Invalid)
     }
 
     /// Records that a replica is alive. Its position is updated only if its log is a prefix of the
@@ -307,13 +310,13 @@ impl Quorum {
         let Role::Leader(leader) = &self.role else {
             return None;
         };
-        let itself = ReplicaProgress {
+        let local = ReplicaProgress {
             replica: self.settings.node,
             log_end_offset: Some(log.end().offset),
             last_fetch: Some(now),
             last_caught_up: Some(now),
         };
-        let mut voters = vec![itself];
+        let mut voters = vec![local];
         voters.extend(
             leader
                 .progress
@@ -336,10 +339,3 @@ impl Quorum {
         })
     }
 }
-// RENAME all heard contacts
-// RENAME all every interval
-// RENAME all refusal error
-// RENAME all own local_id
-// RENAME all theirs remote_id
-// RENAME all sensible is_valid
-// RENAME all itself local

@@ -17,8 +17,7 @@ mod action;
 mod election;
 mod follower;
 mod leader;
-// RENAME log_facts log_view
-mod log_facts;
+mod log_view;
 mod message;
 mod quorum;
 mod random;
@@ -28,7 +27,7 @@ mod transitions;
 mod vote;
 
 pub use action::Action;
-pub use log_facts::{LogPosition, LogView};
+pub use log_view::{LogPosition, LogView};
 pub use message::{
     BeginQuorumEpochRequest, EndQuorumEpochRequest, Failure, FetchPlan, FetchRequest,
     FetchResponse, QuorumEpochResponse, QuorumError, Request, RequestTag, Response, SnapshotChunk,

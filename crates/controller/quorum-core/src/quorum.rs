@@ -134,8 +134,8 @@ impl Quorum {
         );
         // A restarted leader may have lost unflushed records, so it must not resume its epoch. It
         // keeps its vote for itself, so that it cannot elect a second leader in that epoch.
-        let led = election.leader == Some(settings.node);
-        if led {
+        let was_leader = election.leader == Some(settings.node);
+        if was_leader {
             election.leader = None;
             election.voted = Some(settings.node);
         }
@@ -237,13 +237,13 @@ impl Quorum {
     pub fn next_deadline(&self) -> Instant {
         match &self.role {
             Role::Unattached {
-                election_at: stand_at,
+                election_at: start_at,
             }
             | Role::Resigned {
-                election_at: stand_at,
+                election_at: start_at,
             } => {
                 if self.settings.is_voter() {
-                    *stand_at
+                    *start_at
                 } else {
                     self.discovery_deadline()
                 }
@@ -262,12 +262,12 @@ impl Quorum {
     pub fn tick(&mut self, now: Instant, log: &dyn LogView, out: &mut Vec<Action>) {
         match &self.role {
             Role::Unattached {
-                election_at: stand_at,
+                election_at: start_at,
             }
             | Role::Resigned {
-                election_at: stand_at,
+                election_at: start_at,
             } => {
-                if self.settings.is_voter() && *stand_at <= now {
+                if self.settings.is_voter() && *start_at <= now {
                     self.start_pre_vote(now, log, out);
                 }
             }
@@ -348,15 +348,15 @@ impl Quorum {
         log: &dyn LogView,
         out: &mut Vec<Action>,
     ) {
-        let Some((from, asked)) = self.in_flight.remove(&tag) else {
+        let Some((from, request_kind)) = self.in_flight.remove(&tag) else {
             return;
         };
-        match (asked, response) {
+        match (request_kind, response) {
             (RequestKind::Vote, Response::Vote(response)) => {
                 self.on_vote_response(now, from, response, log, out);
             }
-            (RequestKind::BeginEpoch | RequestKind::EndEpoch, Response::Epoch(answer)) => {
-                self.observe_epoch(now, answer.epoch, answer.leader, out);
+            (RequestKind::BeginEpoch | RequestKind::EndEpoch, Response::Epoch(epoch_response)) => {
+                self.observe_epoch(now, epoch_response.epoch, epoch_response.leader, out);
             }
             (RequestKind::Fetch, Response::Fetch(response)) => {
                 self.on_fetch_response(now, from, response, log, out);
@@ -364,7 +364,7 @@ impl Quorum {
             (RequestKind::Snapshot, Response::Snapshot(chunk)) => {
                 self.on_snapshot_chunk(now, chunk, log, out);
             }
-            _ => self.after_failure(now, from, asked, Failure::Rejected, log, out),
+            _ => self.handle_failure(now, from, request_kind, Failure::Rejected, log, out),
         }
         self.fetch_when_idle(now, log, out);
     }
@@ -378,24 +378,23 @@ impl Quorum {
         log: &dyn LogView,
         out: &mut Vec<Action>,
     ) {
-        let Some((from, asked)) = self.in_flight.remove(&tag) else {
+        let Some((from, request_kind)) = self.in_flight.remove(&tag) else {
             return;
         };
-        self.after_failure(now, from, asked, failure, log, out);
+        self.handle_failure(now, from, request_kind, failure, log, out);
         self.fetch_when_idle(now, log, out);
     }
 
-    // RENAME after_failure handle_failure
-    fn after_failure(
+    fn handle_failure(
         &mut self,
         now: Instant,
         from: BrokerId,
-        asked: RequestKind,
+        request_kind: RequestKind,
         failure: Failure,
         log: &dyn LogView,
         out: &mut Vec<Action>,
     ) {
-        match asked {
+        match request_kind {
             RequestKind::Vote if failure == Failure::Unsupported => {
                 self.pre_vote_unsupported(now, from, log, out);
             }
@@ -461,13 +460,13 @@ impl Quorum {
     pub(crate) fn send(
         &mut self,
         to: BrokerId,
-        asked: RequestKind,
+        request_kind: RequestKind,
         request: Request,
         out: &mut Vec<Action>,
     ) {
         let tag = RequestTag(self.next_tag);
         self.next_tag += 1;
-        self.in_flight.insert(tag, (to, asked));
+        self.in_flight.insert(tag, (to, request_kind));
         out.push(Action::Send { tag, to, request });
     }
 
@@ -475,7 +474,7 @@ impl Quorum {
     pub(crate) fn in_flight_destination(&self, kind: RequestKind) -> Option<BrokerId> {
         self.in_flight
             .values()
-            .find(|(_, asked)| *asked == kind)
+            .find(|(_, request_kind)| *request_kind == kind)
             .map(|(peer, _)| *peer)
     }
 
@@ -486,8 +485,3 @@ impl Quorum {
         u32::try_from(self.settings.voters.iter().filter(before).count()).unwrap_or(u32::MAX)
     }
 }
-// RENAME all led was_leader
-// RENAME all stand_at start_at
-// RENAME all asked request_kind
-// RENAME all answer epoch_response
-// RENAME all known is_unchanged

@@ -17,8 +17,7 @@ pub(crate) const VOTE_DOUBLINGS_MAX: u32 = 3;
 /// an isolated member's pre-votes also time out and that member must rejoin quickly.
 pub(crate) const PRE_VOTE_DOUBLINGS_MAX: u32 = 2;
 /// The election timeout is halved each time that this interval passes without a failed round.
-// RENAME HALVED_AFTER BACKOFF_DECAY_INTERVAL
-const HALVED_AFTER: Duration = Duration::from_secs(60);
+const BACKOFF_DECAY_INTERVAL: Duration = Duration::from_secs(60);
 /// Upper limit on the measured time to persist state. A longer delay says nothing about the speed
 /// of other nodes' disks.
 const STORE_TIME_MAX: Duration = Duration::from_secs(5);
@@ -32,7 +31,7 @@ pub(crate) struct Backoff {
 
 impl Backoff {
     fn doublings(self, now: Instant) -> u32 {
-        let halvings = now.since(self.failed_at).as_secs() / HALVED_AFTER.as_secs();
+        let halvings = now.since(self.failed_at).as_secs() / BACKOFF_DECAY_INTERVAL.as_secs();
         self.doublings
             .saturating_sub(u32::try_from(halvings).unwrap_or(u32::MAX))
     }
@@ -81,11 +80,11 @@ impl Quorum {
         let by = store_time.min(STORE_TIME_MAX) * 3;
         match &mut self.role {
             Role::Unattached {
-                election_at: stand_at,
+                election_at: start_at,
             }
             | Role::Resigned {
-                election_at: stand_at,
-            } => *stand_at = *stand_at + by,
+                election_at: start_at,
+            } => *start_at = *start_at + by,
             Role::Prospective(election) | Role::Candidate(election) => {
                 election.deadline = election.deadline + by;
             }
@@ -111,4 +110,3 @@ mod tests {
         assert_eq!(later, [3, 2, 1, 0, 0]);
     }
 }
-// RENAME all stand_at start_at

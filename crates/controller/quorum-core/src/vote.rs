@@ -22,16 +22,16 @@ impl Quorum {
         log: &dyn LogView,
         out: &mut Vec<Action>,
     ) -> VoteResponse {
-        if let Some(refusal) = self.vote_error(request) {
+        if let Some(rejection) = self.vote_error(request) {
             self.announce_leader_to_candidate(request.candidate, out);
-            return self.vote_response(false, Some(refusal));
+            return self.vote_response(false, Some(rejection));
         }
         if request.epoch > self.election.epoch {
-            let stand_at = self.next_election_time(now);
-            self.become_unattached(now, request.epoch, stand_at, out);
+            let start_at = self.next_election_time(now);
+            self.become_unattached(now, request.epoch, start_at, out);
         }
-        let log_suffices = request.log_end >= log.end();
-        let granted = log_suffices
+        let is_up_to_date = request.log_end >= log.end();
+        let granted = is_up_to_date
             && self.has_right_to_vote_for(request.log_end, log)
             && if request.pre_vote {
                 self.would_grant_pre_vote()
@@ -62,21 +62,22 @@ impl Quorum {
         (request.epoch < self.election.epoch).then_some(QuorumError::Fenced)
     }
 
-    fn vote_response(&self, granted: bool, refusal: Option<QuorumError>) -> VoteResponse {
+    fn vote_response(&self, granted: bool, rejection: Option<QuorumError>) -> VoteResponse {
         let (epoch, leader) = (self.election.epoch, self.election.leader);
         VoteResponse {
             epoch,
             leader,
             granted,
-            error: refusal,
+            error: rejection,
         }
     }
 
     /// Returns whether a request's cluster ID conflicts with this member's committed one.
-    // RENAME local own local_id
     pub(crate) fn is_other_cluster(&self, cluster_id: Option<&String>) -> bool {
         match (cluster_id, &self.membership.cluster_id) {
-            (Some(theirs), Some(own)) => self.membership.is_cluster_id_committed && theirs != own,
+            (Some(remote_id), Some(local_id)) => {
+                self.membership.is_cluster_id_committed && remote_id != local_id
+            }
             _ => false,
         }
     }
@@ -85,8 +86,8 @@ impl Quorum {
     /// it only takes part in the bootstrap election, in which both logs are empty and the candidate
     /// needs every voter.
     fn has_right_to_vote_for(&self, candidate: LogPosition, log: &dyn LogView) -> bool {
-        let founding = candidate.offset == Offset::ZERO && log.end().offset == Offset::ZERO;
-        self.membership.has_voting_rights || founding && self.settings.may_bootstrap
+        let is_bootstrap = candidate.offset == Offset::ZERO && log.end().offset == Offset::ZERO;
+        self.membership.has_voting_rights || is_bootstrap && self.settings.may_bootstrap
     }
 
     /// Returns whether to grant a pre-vote. Leaders and followers of a live leader reject it
@@ -113,18 +114,18 @@ impl Quorum {
     /// Of two prospective candidates, the one with the higher ID backs off.
     fn yield_to(&mut self, now: Instant, candidate: BrokerId) {
         let wait = self.settings.election_timeout / 2 + RANK_STAGGER * self.rank();
-        let stand_at = now + wait;
+        let start_at = now + wait;
         match &mut self.role {
             Role::Unattached { election_at: at } | Role::Resigned { election_at: at } => {
-                *at = stand_at.max(*at);
+                *at = start_at.max(*at);
             }
             Role::Follower(follower) => {
                 if let Some(at) = &mut follower.election_at {
-                    *at = stand_at.max(*at);
+                    *at = start_at.max(*at);
                 }
             }
             Role::Prospective(_) if candidate < self.settings.node => {
-                self.election_not_before = stand_at;
+                self.election_not_before = start_at;
                 self.end_pre_vote(now);
             }
             Role::Prospective(_) | Role::Candidate(_) | Role::Leader(_) => {}
@@ -137,9 +138,9 @@ impl Quorum {
             return;
         }
         self.election.voted = Some(candidate);
-        let stand_at = self.next_election_time(now);
+        let start_at = self.next_election_time(now);
         self.change_role(Role::Unattached {
-            election_at: stand_at,
+            election_at: start_at,
         });
         self.persist_election(out);
         self.gain_voting_rights(out);
@@ -181,8 +182,8 @@ impl Quorum {
         log: &dyn LogView,
         out: &mut Vec<Action>,
     ) -> QuorumEpochResponse {
-        let refusal = self.begin_epoch_error(request);
-        if refusal.is_none() {
+        let rejection = self.begin_epoch_error(request);
+        if rejection.is_none() {
             if !self.membership.is_cluster_id_committed && request.cluster_id.is_some() {
                 let adopted = self.membership.cluster_id != request.cluster_id;
                 self.membership.cluster_id.clone_from(&request.cluster_id);
@@ -207,7 +208,7 @@ impl Quorum {
             }
             self.fetch_when_idle(now, log, out);
         }
-        self.epoch_response(refusal)
+        self.epoch_response(rejection)
     }
 
     fn begin_epoch_error(&self, request: &BeginQuorumEpochRequest) -> Option<QuorumError> {
@@ -224,13 +225,13 @@ impl Quorum {
             .election
             .leader
             .is_some_and(|leader| leader != request.leader);
-        let second = request.epoch == self.election.epoch && (other || self.is_leader());
-        let itself = request.leader == self.settings.node;
-        (second || itself || !is_valid_epoch(request.epoch)).then_some(QuorumError::Invalid)
+        let is_second_leader = request.epoch == self.election.epoch && (other || self.is_leader());
+        let is_self = request.leader == self.settings.node;
+        (is_second_leader || is_self || !is_valid_epoch(request.epoch))
+            .then_some(QuorumError::Invalid)
     }
 
     /// Handles a resigning leader's EndQuorumEpoch request.
-    // RENAME local own leads_epoch
     pub fn on_end_quorum_epoch(
         &mut self,
         now: Instant,
@@ -247,39 +248,31 @@ impl Quorum {
         if request.epoch < self.election.epoch {
             return self.epoch_response(Some(QuorumError::Fenced));
         }
-        let own = self.is_leader() && request.epoch == self.election.epoch;
-        if own || !is_valid_epoch(request.epoch) {
+        let leads_epoch = self.is_leader() && request.epoch == self.election.epoch;
+        if leads_epoch || !is_valid_epoch(request.epoch) {
             return self.epoch_response(Some(QuorumError::Invalid));
         }
         self.observe_epoch(now, request.epoch, Some(request.leader), out);
         let node = self.settings.node;
-        let place = request
+        let rank = request
             .preferred_successors
             .iter()
             .position(|&voter| voter == node);
-        let place = place.unwrap_or(request.preferred_successors.len());
-        let stand_at = now + RANK_STAGGER * u32::try_from(place).unwrap_or(u32::MAX);
+        let rank = rank.unwrap_or(request.preferred_successors.len());
+        let start_at = now + RANK_STAGGER * u32::try_from(rank).unwrap_or(u32::MAX);
         if let Role::Follower(follower) = &mut self.role {
-            follower.election_at = Some(stand_at);
-            follower.retry_at = follower.retry_at.max(stand_at);
+            follower.election_at = Some(start_at);
+            follower.retry_at = follower.retry_at.max(start_at);
         }
         self.tick(now, log, out);
         self.epoch_response(None)
     }
 
-    pub(crate) fn epoch_response(&self, refusal: Option<QuorumError>) -> QuorumEpochResponse {
+    pub(crate) fn epoch_response(&self, rejection: Option<QuorumError>) -> QuorumEpochResponse {
         QuorumEpochResponse {
             epoch: self.election.epoch,
             leader: self.election.leader,
-            error: refusal,
+            error: rejection,
         }
     }
 }
-// RENAME all refusal rejection
-// RENAME all stand_at start_at
-// RENAME all founding is_bootstrap
-// RENAME all theirs remote_id
-// RENAME all place rank
-// RENAME all itself is_self
-// RENAME all second is_second_leader
-// RENAME all log_suffices is_up_to_date

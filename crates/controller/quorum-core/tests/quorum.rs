@@ -38,12 +38,12 @@ fn bootstrapped(voters: i32, seed: u64) -> Simulation {
     simulation
 }
 
-fn commit_one_record(simulation: &mut Simulation, what: &str) {
+fn commit_one_record(simulation: &mut Simulation, description: &str) {
     let leader = simulation.leader().expect("a leader");
-    let wanted = simulation.committed.len() + 1;
+    let target = simulation.committed.len() + 1;
     simulation.append(leader, 1);
-    simulation.run_until(what, ms(5_000), |simulation| {
-        simulation.committed.len() >= wanted
+    simulation.run_until(description, ms(5_000), |simulation| {
+        simulation.committed.len() >= target
     });
 }
 
@@ -112,14 +112,14 @@ fn connection_refused_triggers_fast_leader_failover() {
     commit_one_record(&mut simulation, "a commit");
     simulation.run_for(ms(300));
     simulation.crash(leader);
-    let died = simulation.now;
+    let crashed_at = simulation.now;
     simulation.run_until("another leader", ms(200), |simulation| {
         simulation.leader().is_some()
     });
     assert!(
-        simulation.now.since(died) < ms(150),
+        simulation.now.since(crashed_at) < ms(150),
         "after {:?}",
-        simulation.now.since(died)
+        simulation.now.since(crashed_at)
     );
     commit_one_record(&mut simulation, "a commit by the new leader");
     simulation.start(leader);
@@ -240,17 +240,17 @@ fn wiped_voter_cannot_vote_until_it_has_caught_up() {
 
 #[test]
 fn voter_with_lost_log_prevents_new_cluster_bootstrap() {
-    for bereft in [vec![A, B, C], vec![B], vec![C]] {
+    for with_data in [vec![A, B, C], vec![B], vec![C]] {
         let mut simulation = bootstrapped(3, 7);
         simulation.run_for(ms(500));
         for id in [A, B, C] {
             simulation.crash(id);
             simulation.wipe(id);
         }
-        simulation.with_cluster_data = bereft.iter().copied().collect();
+        simulation.with_cluster_data = with_data.iter().copied().collect();
         simulation.start_all();
         simulation.run_for(ms(10_000));
-        assert_eq!(simulation.leader(), None, "{bereft:?}");
+        assert_eq!(simulation.leader(), None, "{with_data:?}");
     }
     // If the other voters still have the log, such a node catches up and regains its voting rights.
     let mut simulation = bootstrapped(3, 7);
@@ -331,8 +331,8 @@ fn vote_request_with_maximum_epoch_is_rejected() {
     let mut simulation = bootstrapped(3, 11);
     let leader = simulation.leader().expect("a leader");
     for pre_vote in [true, false] {
-        let answer = simulation.send_vote_request(leader, B, i32::MAX, pre_vote);
-        assert!(!answer.granted && answer.error.is_some());
+        let response = simulation.send_vote_request(leader, B, i32::MAX, pre_vote);
+        assert!(!response.granted && response.error.is_some());
     }
     commit_one_record(&mut simulation, "a commit");
 }
@@ -369,12 +369,12 @@ fn run_history(voters: i32, seed: u64) {
             0 | 1 if simulation.members[&id].quorum.is_some() => simulation.crash(id),
             2 if simulation.members[&id].quorum.is_some() => {
                 let others = simulation.members.iter().filter(|(other, _)| **other != id);
-                let whole = others
+                let all_intact = others
                     .clone()
                     .all(|(_, member)| member.membership.has_voting_rights);
                 simulation.crash(id);
                 // Wipe a disk only if a majority keeps its state.
-                if whole && voters > 2 {
+                if all_intact && voters > 2 {
                     simulation.wipe(id);
                 }
             }
@@ -396,20 +396,20 @@ fn run_history(voters: i32, seed: u64) {
     }
     simulation.heal();
     simulation.start_all();
-    let wanted = simulation.committed.len() + 1;
+    let target = simulation.committed.len() + 1;
     simulation.run_until("a leader after the faults", ms(20_000), |simulation| {
         simulation.leader().is_some()
     });
     let leader = simulation.leader().expect("a leader");
     simulation.append(leader, 3);
     simulation.run_until("progress after the faults", ms(10_000), |simulation| {
-        let ends = simulation.members.values().all(|member| {
+        let is_caught_up = simulation.members.values().all(|member| {
             let quorum = member.quorum.as_ref().expect("it runs");
             quorum
                 .high_watermark()
                 .is_some_and(|mark| mark == simulation::offset(simulation.committed.len()))
         });
-        simulation.committed.len() >= wanted && ends
+        simulation.committed.len() >= target && is_caught_up
     });
     assert!(
         simulation.cluster_ids.len() <= 1,
@@ -440,10 +440,9 @@ fn single_voter_survives_random_faults() {
 }
 
 /// A log with a single flushed record.
-// RENAME OneRecord SingleRecordLog
-struct OneRecord;
+struct SingleRecordLog;
 
-impl LogView for OneRecord {
+impl LogView for SingleRecordLog {
     fn start(&self) -> Offset {
         Offset::ZERO
     }
@@ -504,7 +503,7 @@ fn backoffs_after_losses(longest: Duration) -> Vec<Duration> {
     while pauses.len() < 8 {
         let mut actions = Vec::new();
         now = quorum.next_deadline().max(now);
-        quorum.tick(now, &OneRecord, &mut actions);
+        quorum.tick(now, &SingleRecordLog, &mut actions);
         while !actions.is_empty() {
             let mut next = Vec::new();
             for action in actions {
@@ -521,7 +520,7 @@ fn backoffs_after_losses(longest: Duration) -> Vec<Duration> {
                     granted: vote.pre_vote,
                     error: None,
                 });
-                quorum.on_response(now, tag, &response, &OneRecord, &mut next);
+                quorum.on_response(now, tag, &response, &SingleRecordLog, &mut next);
                 if was_candidate && quorum.state() != State::Candidate {
                     pauses.push(quorum.next_deadline().since(now));
                 }
@@ -547,23 +546,23 @@ fn election_backoff_grows_up_to_its_limit() {
 fn vote_retry_intervals(retry_backoff: Duration) -> Vec<Duration> {
     let mut now = Instant(1);
     let mut quorum = standalone_voter(now, ms(1_000), retry_backoff);
-    let mut asked: Vec<Instant> = Vec::new();
-    while asked.len() < 4 {
+    let mut request_times: Vec<Instant> = Vec::new();
+    while request_times.len() < 4 {
         let mut actions = Vec::new();
         now = quorum.next_deadline().max(now);
-        quorum.tick(now, &OneRecord, &mut actions);
+        quorum.tick(now, &SingleRecordLog, &mut actions);
         for action in actions {
             let Action::Send { to, tag, .. } = action else {
                 continue;
             };
             let mut none = Vec::new();
-            quorum.on_failure(now, tag, Failure::Refused, &OneRecord, &mut none);
+            quorum.on_failure(now, tag, Failure::Refused, &SingleRecordLog, &mut none);
             if to == A {
-                asked.push(now);
+                request_times.push(now);
             }
         }
     }
-    let pairs = asked.iter().zip(&asked[1..]);
+    let pairs = request_times.iter().zip(&request_times[1..]);
     pairs.map(|(one, next)| next.since(*one)).collect()
 }
 
@@ -577,29 +576,20 @@ fn failed_vote_request_is_retried_after_backoff() {
 #[test]
 fn unsupported_pre_vote_counts_as_granted() {
     let mut quorum = standalone_voter(Instant(1), ms(1_000), ms(20));
-    let mut asks = |failure| {
+    let mut requests_vote = |failure| {
         let mut actions = Vec::new();
         let now = quorum.next_deadline();
-        quorum.tick(now, &OneRecord, &mut actions);
+        quorum.tick(now, &SingleRecordLog, &mut actions);
         let mut next = Vec::new();
         for action in &actions {
             if let Action::Send { tag, .. } = action {
-                quorum.on_failure(now, *tag, failure, &OneRecord, &mut next);
+                quorum.on_failure(now, *tag, failure, &SingleRecordLog, &mut next);
             }
         }
         next.iter().any(|action| {
             matches!(action, Action::Send { request: Request::Vote(vote), .. } if !vote.pre_vote)
         })
     };
-    assert!(!asks(Failure::Refused));
-    assert!(asks(Failure::Unsupported));
+    assert!(!requests_vote(Failure::Refused));
+    assert!(requests_vote(Failure::Unsupported));
 }
-// RENAME all what description
-// RENAME all wanted target
-// RENAME all bereft with_data
-// RENAME all answer response
-// RENAME all whole all_intact
-// RENAME all ends is_caught_up
-// RENAME all asked request_times
-// RENAME all asks requests_vote
-// RENAME all died crashed_at

@@ -61,8 +61,7 @@ impl FrameReader {
     }
 
     /// Changes the maximum frame size.
-    // RENAME limit set_max_frame_bytes
-    pub fn limit(&mut self, frame_bytes_max: usize) {
+    pub fn set_max_frame_bytes(&mut self, frame_bytes_max: usize) {
         self.frame_bytes_max = frame_bytes_max;
     }
 
@@ -85,8 +84,7 @@ impl FrameReader {
 
     /// Returns the preferred capacity for a new read buffer.
     #[must_use]
-    // RENAME buffer_bytes_wanted preferred_buffer_bytes
-    pub fn buffer_bytes_wanted(&self) -> usize {
+    pub fn preferred_buffer_bytes(&self) -> usize {
         self.read_bytes
     }
 
@@ -94,9 +92,9 @@ impl FrameReader {
     /// incomplete.
     fn next_frame_len(&self) -> Option<Result<usize, FrameError>> {
         let prefix = self.buffer.first_chunk::<PREFIX_BYTES>()?;
-        let announced = i32::from_be_bytes(*prefix);
-        Some(match usize::try_from(announced) {
-            Err(_) => Err(FrameError::Negative(announced)),
+        let declared = i32::from_be_bytes(*prefix);
+        Some(match usize::try_from(declared) {
+            Err(_) => Err(FrameError::Negative(declared)),
             Ok(0) => Err(FrameError::Empty),
             Ok(len) if len > self.frame_bytes_max => Err(FrameError::TooLarge {
                 len,
@@ -150,8 +148,8 @@ impl FrameReader {
     /// Moves an empty buffer back to the start of its allocation, which is likely still in the CPU
     /// cache. Does nothing while frames reference the allocation.
     fn rewind(&mut self) {
-        let beyond = self.buffer.capacity() + 1;
-        let _in_use = !self.buffer.try_reclaim(beyond);
+        let min_capacity = self.buffer.capacity() + 1;
+        let _in_use = !self.buffer.try_reclaim(min_capacity);
     }
 
     /// Gives up the read buffer, if it is empty, so that another connection can use it.
@@ -180,14 +178,14 @@ impl FrameReader {
     /// Grows the read buffer to hold several frames of the current size, and shrinks it if frames
     /// stay small.
     fn adapt_read_size(&mut self, total: usize) {
-        let wanted = total
+        let target_size = total
             .max(total.saturating_mul(4).min(READ_AHEAD_BYTES_MAX))
             .next_multiple_of(4096);
-        let wanted = wanted.clamp(READ_BYTES_MIN, READ_BYTES_MAX);
-        if wanted >= self.read_bytes {
-            self.read_bytes = wanted;
+        let target_size = target_size.clamp(READ_BYTES_MIN, READ_BYTES_MAX);
+        if target_size >= self.read_bytes {
+            self.read_bytes = target_size;
             self.small_frames = 0;
-        } else if wanted <= self.read_bytes / 2 {
+        } else if target_size <= self.read_bytes / 2 {
             self.small_frames += 1;
             if self.small_frames > SMALL_FRAMES_MAX {
                 self.read_bytes = (self.read_bytes / 2).max(READ_BYTES_MIN);
@@ -507,17 +505,17 @@ mod tests {
         stream.resize(60_004, 7);
         drop(feed(&mut reader, &stream, usize::MAX));
         drop(feed(&mut reader, &stream, usize::MAX));
-        let place = reader.read_buffer(None).get_mut().as_ptr() as usize;
+        let address = reader.read_buffer(None).get_mut().as_ptr() as usize;
         for _ in 0..10 {
             drop(feed(&mut reader, &stream, usize::MAX));
             let buffer = reader.take_buffer().expect("the buffer is unused");
-            assert_eq!(buffer.as_ptr() as usize, place);
+            assert_eq!(buffer.as_ptr() as usize, address);
             reader.give_buffer(buffer);
         }
         let kept = feed(&mut reader, &stream, usize::MAX);
         assert_ne!(
             reader.take_buffer().map(|buffer| buffer.as_ptr() as usize),
-            Some(place)
+            Some(address)
         );
         assert!(kept[0].iter().all(|&b| b == 7));
     }
@@ -557,7 +555,3 @@ mod tests {
         assert!(writer.is_empty());
     }
 }
-// RENAME all wanted target_size
-// RENAME all announced declared
-// RENAME all place address
-// RENAME all beyond min_capacity

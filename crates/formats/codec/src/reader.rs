@@ -189,17 +189,17 @@ impl Reader {
 
     fn bounded_uvarlong(&mut self, field: &'static str, bytes_max: u32) -> Result<u64> {
         let mut value = 0_u64;
-        for place in 0..bytes_max {
+        for index in 0..bytes_max {
             let byte = match self.frame.get(self.position) {
                 Some(&byte) => byte,
                 None => return Err(self.truncated(field, 1)),
             };
             self.position += 1;
             // Only one bit of the tenth byte fits into a `u64`.
-            if place == 9 && byte > 1 {
+            if index == 9 && byte > 1 {
                 return Err(self.error(field, Problem::Varint));
             }
-            value |= u64::from(byte & 0x7f) << (7 * place);
+            value |= u64::from(byte & 0x7f) << (7 * index);
             if byte & 0x80 == 0 {
                 return Ok(value);
             }
@@ -435,4 +435,3 @@ impl Reader {
         Ok(())
     }
 }
-// RENAME all place index

@@ -9,8 +9,7 @@ type Result<T> = std::result::Result<T, DecodeError>;
 pub struct Tags {
     field: &'static str,
     left: u32,
-    // RENAME next_lowest next_tag_min
-    next_lowest: u64,
+    next_tag_min: u64,
     current: u32,
     announced: u32,
     start: usize,
@@ -22,7 +21,7 @@ impl Tags {
         Self {
             field,
             left,
-            next_lowest: 0,
+            next_tag_min: 0,
             current: 0,
             announced: 0,
             start: position,
@@ -52,10 +51,10 @@ impl Tags {
         }
         self.left -= 1;
         self.current = reader.uvarint(self.field)?;
-        if u64::from(self.current) < self.next_lowest {
+        if u64::from(self.current) < self.next_tag_min {
             return Err(reader.error(self.field, Problem::TagOrder(self.current)));
         }
-        self.next_lowest = u64::from(self.current) + 1;
+        self.next_tag_min = u64::from(self.current) + 1;
         self.announced = reader.uvarint(self.field)?;
         if self.announced as usize > reader.remaining() {
             return Err(reader.truncated(self.field, u64::from(self.announced)));

@@ -20,8 +20,7 @@ pub struct Text {
     buffer: Option<Arc<Bytes>>,
     start: u32,
     /// The end position plus one, so that `Option<Text>` is no larger than `Text`.
-    // RENAME end_next end_plus_one
-    end_next: NonZero<u32>,
+    end_plus_one: NonZero<u32>,
 }
 
 impl Default for Text {
@@ -34,7 +33,7 @@ impl Text {
     pub const EMPTY: Self = Self {
         buffer: None,
         start: 0,
-        end_next: NonZero::<u32>::MIN,
+        end_plus_one: NonZero::<u32>::MIN,
     };
 
     /// Returns `buffer[start..end]`, or `None` if the range is out of bounds or not UTF-8.
@@ -45,13 +44,12 @@ impl Text {
         Some(Self {
             buffer: Some(Arc::clone(buffer)),
             start,
-            end_next,
+            end_plus_one: end_next,
         })
     }
 
     /// Wraps a buffer that is known to be UTF-8. Panics if it is 4 GiB or larger.
-    // RENAME whole from_utf8_buffer
-    fn whole(bytes: Bytes) -> Self {
+    fn from_utf8_buffer(bytes: Bytes) -> Self {
         let len = bytes.len();
         Self::slice(&Arc::new(bytes), 0, len).expect("UTF-8 of less than 4 GiB")
     }
@@ -63,10 +61,10 @@ impl Text {
 
     #[must_use]
     pub fn as_bytes(&self) -> &[u8] {
-        let place = self.start as usize..self.end_next.get() as usize - 1;
+        let range = self.start as usize..self.end_plus_one.get() as usize - 1;
         self.buffer
             .as_deref()
-            .and_then(|buffer| buffer.get(place))
+            .and_then(|buffer| buffer.get(range))
             .unwrap_or_default()
     }
 
@@ -83,7 +81,7 @@ impl TryFrom<Bytes> for Text {
     /// Converts without copying. Fails if the bytes are not UTF-8.
     fn try_from(bytes: Bytes) -> Result<Self, Self::Error> {
         std::str::from_utf8(&bytes)?;
-        Ok(Self::whole(bytes))
+        Ok(Self::from_utf8_buffer(bytes))
     }
 }
 
@@ -92,7 +90,7 @@ impl From<&str> for Text {
         if text.is_empty() {
             Self::EMPTY
         } else {
-            Self::whole(Bytes::copy_from_slice(text.as_bytes()))
+            Self::from_utf8_buffer(Bytes::copy_from_slice(text.as_bytes()))
         }
     }
 }
@@ -102,7 +100,7 @@ impl From<String> for Text {
         if text.is_empty() {
             Self::EMPTY
         } else {
-            Self::whole(Bytes::from(text))
+            Self::from_utf8_buffer(Bytes::from(text))
         }
     }
 }
@@ -223,4 +221,3 @@ mod tests {
         );
     }
 }
-// RENAME all place range

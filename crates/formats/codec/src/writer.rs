@@ -315,9 +315,9 @@ impl Writer {
     /// # Panics
     /// If the struct has more than 127 tagged fields.
     pub fn begin_tag(&mut self, count: &TagCount, tag: u32) -> TagStart {
-        let place = &mut self.buffer[count.0];
-        assert!(*place < 0x7f, "the count of tagged fields is one byte");
-        *place += 1;
+        let tag_count = &mut self.buffer[count.0];
+        assert!(*tag_count < 0x7f, "the count of tagged fields is one byte");
+        *tag_count += 1;
         self.uvarint(tag);
         TagStart(self.buffer.len())
     }
@@ -343,4 +343,3 @@ pub struct TagCount(usize);
 /// Buffer position of a tagged field's content.
 #[derive(Debug)]
 pub struct TagStart(usize);
-// RENAME all place tag_count

@@ -12,8 +12,7 @@ fn reader(bytes: &[u8]) -> Reader {
     Reader::new(Bytes::copy_from_slice(bytes))
 }
 
-// RENAME written encode_with
-fn written(write: impl FnOnce(&mut Writer)) -> Vec<u8> {
+fn encode_with(write: impl FnOnce(&mut Writer)) -> Vec<u8> {
     let mut writer = Writer::new();
     write(&mut writer);
     writer.finish().into_bytes().expect("memory").to_vec()
@@ -29,22 +28,22 @@ fn varints_round_trip_with_minimal_length() {
         (16_384, 3),
         (u32::MAX, 5),
     ] {
-        let wire = written(|writer| writer.uvarint(value));
+        let wire = encode_with(|writer| writer.uvarint(value));
         assert_eq!((reader(&wire).uvarint("f"), wire.len()), (Ok(value), bytes));
     }
     for value in [0, -1, 1, 63, -64, 64, i32::MAX, i32::MIN] {
         assert_eq!(
-            reader(&written(|writer| writer.varint(value))).varint("f"),
+            reader(&encode_with(|writer| writer.varint(value))).varint("f"),
             Ok(value)
         );
     }
     for value in [0, -1, 1, i64::MAX, i64::MIN, 1 << 40] {
         assert_eq!(
-            reader(&written(|writer| writer.varlong(value))).varlong("f"),
+            reader(&encode_with(|writer| writer.varlong(value))).varlong("f"),
             Ok(value)
         );
     }
-    assert_eq!(written(|writer| writer.uvarlong(u64::MAX)).len(), 10);
+    assert_eq!(encode_with(|writer| writer.uvarlong(u64::MAX)).len(), 10);
 }
 
 #[test]
@@ -91,24 +90,24 @@ fn malformed_string_error_reports_field_and_position() {
     assert_eq!(text(&[0, 2, 0xc3, 0x28], false).problem, Problem::Utf8);
     let too_long = text(&[0x81, 0x80, 0x02], true);
     assert_eq!(too_long.problem, Problem::StringTooLong(32_768));
-    let cut = text(&[0, 9, b'a'], false);
+    let truncated = text(&[0, 9, b'a'], false);
     assert_eq!(
-        cut.problem,
+        truncated.problem,
         Problem::Truncated {
             needed: 9,
             remaining: 1
         }
     );
     assert_eq!(
-        cut.to_string(),
+        truncated.to_string(),
         "Topic.Name at byte 2: needs 9 bytes, but only 1 are left"
     );
 }
 
 #[test]
 fn arrays_are_limited_by_frame_size_and_memory_budget() {
-    let many = 1_000_000_i32.to_be_bytes();
-    let problem = reader(&many)
+    let large_count = 1_000_000_i32.to_be_bytes();
+    let problem = reader(&large_count)
         .values::<i64>("f", false)
         .expect_err("too many")
         .problem;
@@ -137,13 +136,13 @@ fn arrays_are_limited_by_frame_size_and_memory_budget() {
         ),
         "{error}"
     );
-    let mut few = reader(&bytes[..]);
-    few = Reader::with_budget(few.rest(), 1_280_000);
+    let mut budgeted = reader(&bytes[..]);
+    budgeted = Reader::with_budget(budgeted.rest(), 1_280_000);
     assert_eq!(
-        few.values::<Text>("f", true).map(|array| array.len()),
+        budgeted.values::<Text>("f", true).map(|array| array.len()),
         Ok(80_000)
     );
-    assert_eq!(few.charged(), 1_280_000);
+    assert_eq!(budgeted.charged(), 1_280_000);
     assert_eq!(
         reader(&[0xff; 4]).nullable_values::<i32>("f", false),
         Ok(None)
@@ -173,11 +172,11 @@ fn unknown_tags_are_skipped_and_malformed_tags_rejected() {
         Problem::Truncated { .. }
     ));
     // A known field that is shorter than its declared size.
-    let mut lying = reader(&[1, 0, 3, 0, 1, 9]);
-    let mut tags = lying.tags("S").expect("tags");
-    assert_eq!(tags.next(&mut lying), Ok(Some(0)));
-    lying.i16("S.F").expect("two of three bytes");
-    let error = tags.next(&mut lying).expect_err("one byte is left");
+    let mut malformed = reader(&[1, 0, 3, 0, 1, 9]);
+    let mut tags = malformed.tags("S").expect("tags");
+    assert_eq!(tags.next(&mut malformed), Ok(Some(0)));
+    malformed.i16("S.F").expect("two of three bytes");
+    let error = tags.next(&mut malformed).expect_err("one byte is left");
     assert_eq!(
         error.problem,
         Problem::TagSize {
@@ -190,7 +189,7 @@ fn unknown_tags_are_skipped_and_malformed_tags_rejected() {
 
 #[test]
 fn tagged_fields_are_written_with_count_and_length() {
-    let wire = written(|writer| {
+    let wire = encode_with(|writer| {
         writer.i8(7);
         let count = writer.begin_tags();
         for (tag, len) in [(1, 0), (300, 200)] {
@@ -302,15 +301,11 @@ impl Struct for Pair {
 #[test]
 fn nullable_struct_marker_is_byte_or_varint() {
     for value in [None, Some(Pair(-2))] {
-        let wire = written(|w| w.nullable_struct(value.as_ref(), 0).expect("writes"));
+        let wire = encode_with(|w| w.nullable_struct(value.as_ref(), 0).expect("writes"));
         assert_eq!(wire[0], if value.is_some() { 1 } else { 0xff });
         assert_eq!(reader(&wire).nullable_struct("f", 0).as_ref(), Ok(&value));
-        let wire = written(|w| w.nullable_tagged_struct(value.as_ref(), 0).expect("writes"));
+        let wire = encode_with(|w| w.nullable_tagged_struct(value.as_ref(), 0).expect("writes"));
         assert_eq!(wire[0], u8::from(value.is_some()));
         assert_eq!(reader(&wire).nullable_tagged_struct("f", 0), Ok(value));
     }
 }
-// RENAME all lying malformed
-// RENAME all cut truncated
-// RENAME all few budgeted
-// RENAME all many large_count

@@ -106,13 +106,20 @@ impl Delta {
         let mut delta = Self::default();
         delta.compare_topics(old, new);
         delta.compare_nodes(old, new);
-        for (resource, was, is) in new
+        for (resource, old_value, new_value) in new
             .configs
-            .differences(&old.configs, |was, is| Arc::ptr_eq(was, is) || was == is)
+            .differences(&old.configs, |old_value, new_value| {
+                Arc::ptr_eq(old_value, new_value) || old_value == new_value
+            })
         {
-            let keys = was.into_iter().chain(is).flat_map(|config| config.keys());
-            let differing = keys
-                .filter(|key| was.and_then(|was| was.get(*key)) != is.and_then(|is| is.get(*key)));
+            let keys = old_value
+                .into_iter()
+                .chain(new_value)
+                .flat_map(|config| config.keys());
+            let differing = keys.filter(|key| {
+                old_value.and_then(|old_value| old_value.get(*key))
+                    != new_value.and_then(|new_value| new_value.get(*key))
+            });
             delta
                 .configs
                 .insert(resource.clone(), differing.cloned().collect());
@@ -129,42 +136,48 @@ impl Delta {
 
     fn compare_topics(&mut self, old: &Image, new: &Image) {
         let (old, new) = (old.topics.id_map(), new.topics.id_map());
-        for (&id, was, is) in new.differences(old, |was, is| Arc::ptr_eq(was, is) || was == is) {
-            let Some(is) = is else {
-                if let Some(was) = was {
+        for (&id, old_value, new_value) in new.differences(old, |old_value, new_value| {
+            Arc::ptr_eq(old_value, new_value) || old_value == new_value
+        }) {
+            let Some(new_value) = new_value else {
+                if let Some(old_value) = old_value {
                     let removal = RemovalCause::AbsentFromSnapshot;
                     self.removed_topics.insert(
                         id,
                         TopicRemoval {
                             cause: removal,
-                            last_state: Arc::clone(was),
+                            last_state: Arc::clone(old_value),
                         },
                     );
                 }
                 continue;
             };
             let mut change = TopicChange {
-                name: is.name.clone(),
-                created: was.is_none(),
+                name: new_value.name.clone(),
+                created: old_value.is_none(),
                 partitions: BTreeMap::new(),
                 absent_partitions: BTreeMap::new(),
             };
             let none = crate::SortedMap::default();
-            let before = was.map_or(&none, |was| &was.partitions);
-            for (&index, was, is) in is
+            let before = old_value.map_or(&none, |old_value| &old_value.partitions);
+            for (&index, old_value, new_value) in new_value
                 .partitions
-                .differences(before, |was, is| Arc::ptr_eq(was, is) || was == is)
+                .differences(before, |old_value, new_value| {
+                    Arc::ptr_eq(old_value, new_value) || old_value == new_value
+                })
             {
-                match (was, is) {
-                    (was, Some(is)) => {
-                        let change_of = PartitionChange {
-                            before: was.cloned(),
-                            after: Arc::clone(is),
+                match (old_value, new_value) {
+                    (old_value, Some(new_value)) => {
+                        let partition_change = PartitionChange {
+                            before: old_value.cloned(),
+                            after: Arc::clone(new_value),
                         };
-                        change.partitions.insert(index, change_of);
+                        change.partitions.insert(index, partition_change);
                     }
-                    (Some(was), None) => {
-                        change.absent_partitions.insert(index, Arc::clone(was));
+                    (Some(old_value), None) => {
+                        change
+                            .absent_partitions
+                            .insert(index, Arc::clone(old_value));
                     }
                     (None, None) => {}
                 }
@@ -187,6 +200,3 @@ impl Delta {
             .collect();
     }
 }
-// RENAME all was old_value
-// RENAME all is new_value
-// RENAME all change_of partition_change

@@ -39,14 +39,13 @@ impl Image {
     /// that broker could neither coordinate one nor write its markers.
     pub fn transaction_version(&self) -> Result<i16, BrokerId> {
         let mut brokers = self.brokers().values();
-        let has_none = brokers.find(|broker| {
+        let unsupported = brokers.find(|broker| {
             let range = broker.features.get(TRANSACTION_VERSION);
             range.is_none_or(|range| range.max == 0)
         });
-        match has_none {
+        match unsupported {
             Some(broker) => Err(broker.id),
             None => Ok(self.feature_level(TRANSACTION_VERSION)),
         }
     }
 }
-// RENAME all has_none unsupported

@@ -91,12 +91,12 @@ impl MetadataVersion {
                 if self < DIRECTORIES {
                     change.log_dirs.clear();
                 }
-                let nothing = BrokerRegistrationChangeRecord {
+                let no_change = BrokerRegistrationChangeRecord {
                     broker_id: change.broker_id,
                     broker_epoch: change.broker_epoch,
                     ..BrokerRegistrationChangeRecord::default()
                 };
-                if *change == nothing {
+                if *change == no_change {
                     return None;
                 }
             }
@@ -117,12 +117,12 @@ impl MetadataVersion {
                 if self < DIRECTORIES {
                     change.directories = None;
                 }
-                let nothing = PartitionChangeRecord {
+                let no_change = PartitionChangeRecord {
                     partition_id: change.partition_id,
                     topic_id: change.topic_id,
                     ..PartitionChangeRecord::default()
                 };
-                if *change == nothing {
+                if *change == no_change {
                     return None;
                 }
             }
@@ -170,4 +170,3 @@ impl Image {
         self.finalized_level().unwrap_or(MetadataVersion::LATEST)
     }
 }
-// RENAME all nothing no_change

@@ -81,11 +81,11 @@ pub fn replay(
     epoch: ControllerEpoch,
     records: &[Record],
 ) -> Result<(Image, Delta), ReplayError> {
-    let behind = match image.open_transaction() {
+    let is_replayed = match image.open_transaction() {
         Some(_) => false,
         None => offset <= image.position().offset,
     };
-    if behind {
+    if is_replayed {
         return Err(ReplayError {
             offset,
             problem: ReplayErrorKind::AlreadyReplayed(image.position()),
@@ -161,4 +161,3 @@ impl Image {
         Ok(successor.image)
     }
 }
-// RENAME all behind is_replayed

@@ -86,7 +86,7 @@ impl<K: Ord + Clone, V: Clone> SortedMap<K, V> {
     {
         let chunk = self.chunks.get(self.chunk_index(key))?;
         let index = chunk
-            .binary_search_by(|(known, _)| known.borrow().cmp(key))
+            .binary_search_by(|(entry_key, _)| entry_key.borrow().cmp(key))
             .ok()?;
         chunk.get(index).map(|(_, value)| value)
     }
@@ -108,7 +108,7 @@ impl<K: Ord + Clone, V: Clone> SortedMap<K, V> {
         let index = self
             .chunks
             .get(at)?
-            .binary_search_by(|(known, _)| known.borrow().cmp(key))
+            .binary_search_by(|(entry_key, _)| entry_key.borrow().cmp(key))
             .ok()?;
         let chunk = Arc::make_mut(Arc::make_mut(&mut self.chunks).get_mut(at)?);
         chunk.get_mut(index).map(|(_, value)| value)
@@ -130,7 +130,7 @@ impl<K: Ord + Clone, V: Clone> SortedMap<K, V> {
             return None;
         };
         let chunk = Arc::make_mut(chunk);
-        match chunk.binary_search_by(|(known, _)| known.cmp(&key)) {
+        match chunk.binary_search_by(|(entry_key, _)| entry_key.cmp(&key)) {
             Ok(index) => chunk
                 .get_mut(index)
                 .map(|(_, old)| std::mem::replace(old, value)),
@@ -155,7 +155,7 @@ impl<K: Ord + Clone, V: Clone> SortedMap<K, V> {
         let index = self
             .chunks
             .get(at)?
-            .binary_search_by(|(known, _)| known.borrow().cmp(key))
+            .binary_search_by(|(entry_key, _)| entry_key.borrow().cmp(key))
             .ok()?;
         let chunks = Arc::make_mut(&mut self.chunks);
         let chunk = Arc::make_mut(chunks.get_mut(at)?);
@@ -177,19 +177,19 @@ impl<K: Ord + Clone, V: Clone> SortedMap<K, V> {
 
     /// Returns the entry with the greatest key less than or equal to `key`.
     #[must_use]
-    // RENAME local found entry
     pub fn floor_entry<Q: Ord + ?Sized>(&self, key: &Q) -> Option<(&K, &V)>
     where
         K: Borrow<Q>,
     {
         let at = self.chunk_index(key);
-        let below = |chunk: &Chunk<K, V>| chunk.partition_point(|(known, _)| known.borrow() <= key);
+        let below =
+            |chunk: &Chunk<K, V>| chunk.partition_point(|(entry_key, _)| entry_key.borrow() <= key);
         let within = self.chunks.get(at).and_then(|chunk| {
             let index = below(chunk).checked_sub(1)?;
             chunk.get(index)
         });
-        let found = within.or_else(|| self.chunks.get(at.checked_sub(1)?)?.last());
-        found.map(|(key, value)| (key, value))
+        let entry = within.or_else(|| self.chunks.get(at.checked_sub(1)?)?.last());
+        entry.map(|(key, value)| (key, value))
     }
 
     /// Iterates in key order over the entries with keys greater than or equal to `key`.
@@ -202,7 +202,7 @@ impl<K: Ord + Clone, V: Clone> SortedMap<K, V> {
     {
         let at = self.chunk_index(key);
         let skipped = self.chunks.get(at).map_or(0, |chunk| {
-            chunk.partition_point(|(known, _)| known.borrow() < key)
+            chunk.partition_point(|(entry_key, _)| entry_key.borrow() < key)
         });
         self.chunks
             .iter()
@@ -215,15 +215,14 @@ impl<K: Ord + Clone, V: Clone> SortedMap<K, V> {
     /// Returns the changes from `before` to `self` as `(key, old value, new value)`, in key order.
     /// At least one of the values is present. Shared chunks are skipped, and other entries are
     /// compared with `equal`.
-    // RENAME local found changes
     pub fn differences<'a>(
         &'a self,
         before: &'a Self,
         equal: impl Fn(&V, &V) -> bool,
     ) -> Vec<(&'a K, Option<&'a V>, Option<&'a V>)> {
-        let mut found = Vec::new();
+        let mut changes = Vec::new();
         if self.ptr_eq(before) {
-            return found;
+            return changes;
         }
         let (old, new) = (
             unshared_entries(before, self),
@@ -232,7 +231,7 @@ impl<K: Ord + Clone, V: Clone> SortedMap<K, V> {
         let (mut old, mut new) = (old.into_iter().peekable(), new.into_iter().peekable());
         loop {
             let order = match (old.peek(), new.peek()) {
-                (None, None) => return found,
+                (None, None) => return changes,
                 (Some(_), None) => std::cmp::Ordering::Less,
                 (None, Some(_)) => std::cmp::Ordering::Greater,
                 (Some((left, _)), Some((right, _))) => left.cmp(right),
@@ -240,10 +239,14 @@ impl<K: Ord + Clone, V: Clone> SortedMap<K, V> {
             let left = if order.is_le() { old.next() } else { None };
             let right = if order.is_ge() { new.next() } else { None };
             match (left, right) {
-                (Some((_, was)), Some((_, is))) if equal(was, is) => {}
-                (Some((key, was)), is) => found.push((key, Some(was), is.map(|(_, is)| is))),
-                (None, Some((key, is))) => found.push((key, None, Some(is))),
-                (None, None) => return found,
+                (Some((_, old_value)), Some((_, new_value))) if equal(old_value, new_value) => {}
+                (Some((key, old_value)), new_value) => changes.push((
+                    key,
+                    Some(old_value),
+                    new_value.map(|(_, new_value)| new_value),
+                )),
+                (None, Some((key, new_value))) => changes.push((key, None, Some(new_value))),
+                (None, None) => return changes,
             }
         }
     }
@@ -304,8 +307,7 @@ mod tests {
     use super::*;
 
     /// A linear congruential generator, which is random enough for these tests.
-    // RENAME next next_random
-    fn next(seed: &mut u64) -> u64 {
+    fn next_random(seed: &mut u64) -> u64 {
         *seed = seed
             .wrapping_mul(6_364_136_223_846_793_005)
             .wrapping_add(1_442_695_040_888_963_407);
@@ -317,10 +319,10 @@ mod tests {
         let mut seed = 7;
         let mut map = SortedMap::<u64, u64>::default();
         let mut model = BTreeMap::new();
-        let mut kept = Vec::new();
+        let mut snapshots = Vec::new();
         for step in 0..20_000_u64 {
-            let key = next(&mut seed) % 700;
-            if next(&mut seed) % 5 < 2 {
+            let key = next_random(&mut seed) % 700;
+            if next_random(&mut seed) % 5 < 2 {
                 assert_eq!(map.remove(&key), model.remove(&key));
             } else {
                 assert_eq!(map.insert(key, step), model.insert(key, step));
@@ -331,39 +333,38 @@ mod tests {
                 assert!(map.iter().eq(model.iter()));
                 assert!(map.iter_from(&key).eq(model.range(key..)));
                 assert_eq!(map.floor_entry(&key), model.range(..=key).next_back());
-                kept.push((map.clone(), model.clone()));
+                snapshots.push((map.clone(), model.clone()));
             }
         }
-        for (map, model) in kept {
+        for (map, model) in snapshots {
             assert!(map.iter().eq(model.iter()));
         }
     }
 
     #[test]
-    // RENAME local found actual
     fn differences_match_full_comparison() {
         let mut seed = 11;
         let mut map: SortedMap<u64, u64> = (0..2_000).map(|key| (key * 2, key)).collect();
         for _ in 0..200 {
             let before = map.clone();
-            for _ in 0..next(&mut seed) % 20 {
-                let key = next(&mut seed) % 4_000;
-                if next(&mut seed).is_multiple_of(3) {
+            for _ in 0..next_random(&mut seed) % 20 {
+                let key = next_random(&mut seed) % 4_000;
+                if next_random(&mut seed).is_multiple_of(3) {
                     map.remove(&key);
                 } else {
-                    map.insert(key, next(&mut seed) % 3);
+                    map.insert(key, next_random(&mut seed) % 3);
                 }
             }
             let expected: Vec<_> = (0..4_000)
                 .filter(|key| before.get(key) != map.get(key))
                 .map(|key| (key, before.get(&key).copied(), map.get(&key).copied()))
                 .collect();
-            let found: Vec<_> = map
-                .differences(&before, |was, is| was == is)
+            let actual: Vec<_> = map
+                .differences(&before, |old_value, new_value| old_value == new_value)
                 .into_iter()
-                .map(|(key, was, is)| (*key, was.copied(), is.copied()))
+                .map(|(key, old_value, new_value)| (*key, old_value.copied(), new_value.copied()))
                 .collect();
-            assert_eq!(found, expected);
+            assert_eq!(actual, expected);
         }
     }
 
@@ -381,7 +382,3 @@ mod tests {
         assert_eq!(shared, map.chunks.len() - 1);
     }
 }
-// RENAME all known entry_key
-// RENAME all was old_value
-// RENAME all is new_value
-// RENAME all kept snapshots

@@ -28,10 +28,10 @@ impl UnsupportedLevels {
         let features: BTreeSet<_> = finalized.keys().chain(node.keys()).collect();
         let levels = features.into_iter().filter_map(|feature| {
             let is_metadata = &**feature == METADATA_VERSION;
-            let unnamed = i16::from(is_metadata);
+            let default_level = i16::from(is_metadata);
             let supported = node.get(feature).copied().unwrap_or(FeatureRange {
-                min: unnamed,
-                max: unnamed,
+                min: default_level,
+                max: default_level,
             });
             let level = FeatureMismatch {
                 feature: Arc::clone(feature),
@@ -140,15 +140,13 @@ mod tests {
     #[test]
     fn newer_metadata_version_requires_newer_broker() {
         let cluster = [(METADATA_VERSION, 33)];
-        let says = message(&cluster, &[(METADATA_VERSION, 7, 30)]).expect("30 is too low");
+        let text = message(&cluster, &[(METADATA_VERSION, 7, 30)]).expect("30 is too low");
         assert!(
-            says.contains("metadata.version 7 to 30: use a newer release"),
-            "{says}"
+            text.contains("metadata.version 7 to 30: use a newer release"),
+            "{text}"
         );
-        assert!(!says.contains("Run"), "{says}");
+        assert!(!text.contains("Run"), "{text}");
         assert!(message(&cluster, &[]).is_some(), "without any feature");
         assert_eq!(message(&[], &[(METADATA_VERSION, 7, 30)]), None);
     }
 }
-// RENAME all unnamed default_level
-// RENAME all says text

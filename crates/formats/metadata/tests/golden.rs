@@ -7,13 +7,13 @@ use metadata::Record;
 const GOLDEN: &str = include_str!("golden.txt");
 
 fn decode_hex(hex: &str) -> Vec<u8> {
-    let digit = |place: usize| u8::from_str_radix(&hex[place..place + 2], 16).expect("hex");
+    let digit = |index: usize| u8::from_str_radix(&hex[index..index + 2], 16).expect("hex");
     (0..hex.len()).step_by(2).map(digit).collect()
 }
 
 /// Finds the type code for a record name by decoding a dummy body as each type.
 fn record_type_of(name: &str) -> i16 {
-    let named = |&kind: &i16| {
+    let has_name = |&kind: &i16| {
         let mut zeros = Reader::trusting(Bytes::from_static(&[0; 256]));
         let non_null = |kind| {
             let mut ones = Reader::trusting(Bytes::from_static(&[1; 256]));
@@ -23,7 +23,7 @@ fn record_type_of(name: &str) -> i16 {
         record.is_ok_and(|record| record.name() == name)
     };
     (0..100)
-        .find(named)
+        .find(has_name)
         .unwrap_or_else(|| panic!("no record is called {name}"))
 }
 
@@ -56,7 +56,7 @@ fn corrupt_frames_are_rejected() {
         .expect("encodes")
         .to_vec();
     assert_eq!(framed, [1, 20, 0, 0]);
-    for (damaged, what) in [
+    for (corrupt, description) in [
         (vec![], "empty"),
         (vec![2, 20, 0, 0], "frame version"),
         (vec![1, 99, 0, 0], "type"),
@@ -65,10 +65,6 @@ fn corrupt_frames_are_rejected() {
         (vec![1, 20], "truncated"),
         (vec![1, 0xff, 0xff, 0xff, 0xff, 0x7f, 0, 0], "varint"),
     ] {
-        assert!(Record::decode(damaged.into()).is_err(), "{what}");
+        assert!(Record::decode(corrupt.into()).is_err(), "{description}");
     }
 }
-// RENAME all place index
-// RENAME all named has_name
-// RENAME all damaged corrupt
-// RENAME all what description

@@ -42,8 +42,8 @@ fn replaying_kafka_log_yields_expected_image() {
         .iter()
         .map(|topic| (topic.name.to_string(), topic.partition_count()))
         .collect();
-    let named = |name: &str, count: usize| topics.contains(&(name.to_owned(), count));
-    assert!(named("foo", 1) && named("bar", 2), "{topics:?}");
+    let has_topic = |name: &str, count: usize| topics.contains(&(name.to_owned(), count));
+    assert!(has_topic("foo", 1) && has_topic("bar", 2), "{topics:?}");
     let broker = image.broker(BrokerId(1)).expect("registered");
     assert_eq!(broker.rack.as_deref(), Some("r1"));
     // The broker was active at the snapshot, and shut down at the end of the log.
@@ -53,9 +53,12 @@ fn replaying_kafka_log_yields_expected_image() {
     assert_eq!(image.next_producer_id().0, 1_000);
     // The first topic named `foo` was deleted together with its configuration.
     assert!(image.topic_config("foo").is_none());
-    let kept = image.security_and_quotas();
+    let security = image.security_and_quotas();
     assert_eq!(
-        (kept.scram_credentials.len(), kept.client_quotas.len()),
+        (
+            security.scram_credentials.len(),
+            security.client_quotas.len()
+        ),
         (1, 1)
     );
     assert_eq!(image.controllers().len(), 1);
@@ -82,7 +85,7 @@ fn snapshot_has_same_records_as_kafka_snapshot() {
         kinds.dedup();
         kinds
     };
-    let topics_as_one = |kinds: Vec<&'static str>| {
+    let collapse_topics = |kinds: Vec<&'static str>| {
         let mut kinds: Vec<_> = kinds
             .into_iter()
             .filter(|kind| *kind != "PartitionRecord")
@@ -90,7 +93,10 @@ fn snapshot_has_same_records_as_kafka_snapshot() {
         kinds.dedup();
         kinds
     };
-    assert_eq!(topics_as_one(kinds(&ours)), topics_as_one(kinds(&theirs)));
+    assert_eq!(
+        collapse_topics(kinds(&ours)),
+        collapse_topics(kinds(&theirs))
+    );
     assert_eq!(ours.first(), theirs.first());
     // Loading Kafka's snapshot yields the same image.
     let position = Position {
@@ -126,6 +132,3 @@ fn kind(value: Bytes) -> &'static str {
         .map(Record::name)
         .expect("a record")
 }
-// RENAME all named has_topic
-// RENAME all kept security
-// RENAME all topics_as_one collapse_topics

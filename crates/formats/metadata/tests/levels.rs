@@ -11,7 +11,7 @@ fn records() -> impl Iterator<Item = Record> {
         let mut words = line.split(' ');
         let (name, version) = (words.next()?, words.next()?.parse().ok()?);
         let hex = words.next().unwrap_or_default();
-        let digit = |place: usize| u8::from_str_radix(&hex[place..place + 2], 16).expect("hex");
+        let digit = |index: usize| u8::from_str_radix(&hex[index..index + 2], 16).expect("hex");
         let body: Vec<u8> = (0..hex.len()).step_by(2).map(digit).collect();
         let decoded = (0..100).filter_map(|kind| {
             let mut reader = Reader::trusting(body.clone().into());
@@ -26,9 +26,9 @@ fn records() -> impl Iterator<Item = Record> {
 /// the level does not support it.
 fn kafka_record_version(record: &Record, level: i16) -> Option<i16> {
     let since = |versions: &[(i16, i16)]| {
-        let known = versions.iter().rev();
-        let mut known = known.filter(|(from, _)| *from <= level);
-        known.next().map(|(_, version)| *version)
+        let candidates = versions.iter().rev();
+        let mut candidates = candidates.filter(|(from, _)| *from <= level);
+        candidates.next().map(|(_, version)| *version)
     };
     match record {
         Record::RegisterBroker(_) => since(&[(7, 1), (8, 2), (17, 3), (30, 4)]),
@@ -78,7 +78,7 @@ fn latest_level_allows_all_records() {
 
 #[test]
 fn downgrade_across_format_change_is_lossy() {
-    for (from, to, loses) in [
+    for (from, to, is_lossy) in [
         (33, 32, true),
         (32, 31, true),
         (31, 30, false),
@@ -90,11 +90,8 @@ fn downgrade_across_format_change_is_lossy() {
     ] {
         assert_eq!(
             MetadataVersion(from).is_lossy_downgrade_to(MetadataVersion(to)),
-            loses,
+            is_lossy,
             "{from} to {to}"
         );
     }
 }
-// RENAME all place index
-// RENAME all known candidates
-// RENAME all loses is_lossy

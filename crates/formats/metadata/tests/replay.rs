@@ -56,12 +56,12 @@ fn random_batch(rng: &mut Rng, image: &Image) -> Vec<Record> {
         5..8 => change_partition(rng, image),
         8 => {
             let topics: Vec<_> = image.topics().iter().map(|topic| topic.id).collect();
-            let doomed = if topics.len() > 4 {
+            let victim = if topics.len() > 4 {
                 topics.get(rng.below(5) as usize)
             } else {
                 None
             };
-            doomed
+            victim
                 .map(|&topic_id| RemoveTopicRecord { topic_id }.into())
                 .into_iter()
                 .collect()
@@ -256,17 +256,21 @@ fn random_log(seed: u64, batches: usize) -> Vec<(Offset, Vec<Record>, Image)> {
 
 /// Compares images by their records. The images themselves may differ, because a snapshot does not
 /// preserve the offsets at which brokers registered.
-fn assert_same(left: &Image, right: &Image, what: &str) {
-    assert_eq!(left.to_records(), right.to_records(), "{what}");
-    assert_eq!(left.position(), right.position(), "{what}");
-    assert_eq!(left.open_transaction(), right.open_transaction(), "{what}");
+fn assert_same(left: &Image, right: &Image, context: &str) {
+    assert_eq!(left.to_records(), right.to_records(), "{context}");
+    assert_eq!(left.position(), right.position(), "{context}");
+    assert_eq!(
+        left.open_transaction(),
+        right.open_transaction(),
+        "{context}"
+    );
 }
 
 #[test]
 fn snapshot_plus_remaining_log_equals_full_replay() {
     for seed in 0..12 {
         let log = random_log(seed, 120);
-        for (place, (_, _, image)) in log.iter().enumerate().step_by(7) {
+        for (index, (_, _, image)) in log.iter().enumerate().step_by(7) {
             // A snapshot excludes an open transaction, which is replayed again from its start.
             let mut restored = Image::from_snapshot(image.position(), image.to_records())
                 .expect("snapshot is consistent");
@@ -288,7 +292,7 @@ fn snapshot_plus_remaining_log_equals_full_replay() {
                 assert_same(
                     &restored,
                     expected,
-                    &format!("seed {seed}, snapshot {place}, offset {offset}"),
+                    &format!("seed {seed}, snapshot {index}, offset {offset}"),
                 );
             }
         }
@@ -312,13 +316,13 @@ fn delta_contains_all_changes() {
                 compared
                     .removed_topics
                     .values()
-                    .all(|gone| gone.cause == RemovalCause::AbsentFromSnapshot)
+                    .all(|removal| removal.cause == RemovalCause::AbsentFromSnapshot)
             );
             assert!(
                 delta
                     .removed_topics
                     .values()
-                    .all(|gone| gone.cause == RemovalCause::ByRecord)
+                    .all(|removal| removal.cause == RemovalCause::ByRecord)
             );
             let ids =
                 |delta: &Delta| -> BTreeSet<_> { delta.removed_topics.keys().copied().collect() };
@@ -337,11 +341,11 @@ fn check_delta(delta: &Delta, before: &Image, after: &Image) {
         .map(|topic| topic.id)
         .collect();
     for id in ids {
-        let (was, is) = (before.topics().by_id(id), after.topics().by_id(id));
-        assert_eq!(delta.removed_topics.contains_key(&id), is.is_none());
-        let Some(is) = is else { continue };
-        for (&index, now) in is.partitions.iter() {
-            let then = was.and_then(|was| was.partition(index));
+        let (old, new) = (before.topics().by_id(id), after.topics().by_id(id));
+        assert_eq!(delta.removed_topics.contains_key(&id), new.is_none());
+        let Some(new) = new else { continue };
+        for (&index, now) in new.partitions.iter() {
+            let then = old.and_then(|old| old.partition(index));
             let change = delta
                 .topics
                 .get(&id)
@@ -352,13 +356,13 @@ fn check_delta(delta: &Delta, before: &Image, after: &Image) {
             }
         }
         let created = delta.topics.get(&id).is_some_and(|change| change.created);
-        assert_eq!(created, was.is_none());
+        assert_eq!(created, old.is_none());
     }
     for id in (0..5).map(BrokerId) {
-        let (was, is) = (before.broker(id), after.broker(id));
+        let (old, new) = (before.broker(id), after.broker(id));
         match delta.brokers.get(&id) {
-            None => assert_eq!(was, is),
-            Some(change) => assert_eq!((change.before.as_ref(), change.after.as_ref()), (was, is)),
+            None => assert_eq!(old, new),
+            Some(change) => assert_eq!((change.before.as_ref(), change.after.as_ref()), (old, new)),
         }
     }
     for broker in (0..5).map(BrokerId) {
@@ -369,11 +373,14 @@ fn check_delta(delta: &Delta, before: &Image, after: &Image) {
                     .config(&resource)
                     .and_then(|config| config.get(key).cloned())
             };
-            let named = delta
+            let is_in_delta = delta
                 .configs
                 .get(&resource)
                 .is_some_and(|keys| keys.contains(key));
-            assert!(named || value(before) == value(after), "{resource} {key}");
+            assert!(
+                is_in_delta || value(before) == value(after),
+                "{resource} {key}"
+            );
         }
     }
     let level = |image: &Image, name: &str| image.feature_level(name);
@@ -399,7 +406,7 @@ fn snapshot_delta_never_reports_removal_by_record() {
         delta
             .removed_topics
             .values()
-            .all(|gone| gone.cause == RemovalCause::AbsentFromSnapshot)
+            .all(|removal| removal.cause == RemovalCause::AbsentFromSnapshot)
     );
     // Equal images have an empty delta even if they share no memory.
     let again = Image::from_snapshot(loaded.position(), loaded.to_records())
@@ -562,10 +569,3 @@ fn snapshot_records_survive_encoding_round_trip() {
         }
     }
 }
-// RENAME all what context
-// RENAME all place index
-// RENAME all doomed victim
-// RENAME all gone removal
-// RENAME all named is_in_delta
-// RENAME all was old
-// RENAME all is new

@@ -56,10 +56,10 @@ pub(crate) struct Row {
 
 impl ApiKey {
     fn row(self) -> &'static Row {
-        let place = ROWS.binary_search_by_key(&self, |row| row.key);
-        place
+        let index = ROWS.binary_search_by_key(&self, |row| row.key);
+        index
             .ok()
-            .and_then(|place| ROWS.get(place))
+            .and_then(|index| ROWS.get(index))
             .expect("every API key has a row")
     }
 
@@ -72,10 +72,10 @@ impl ApiKey {
     /// Returns the API with this numeric key, if there is one.
     #[must_use]
     pub fn from_code(code: i16) -> Option<Self> {
-        let place = ROWS
+        let index = ROWS
             .binary_search_by_key(&code, |row| row.key.code())
             .ok()?;
-        ROWS.get(place).map(|row| row.key)
+        ROWS.get(index).map(|row| row.key)
     }
 
     /// Returns all APIs in ascending key order.
@@ -163,4 +163,3 @@ mod tests {
         assert_eq!(ApiKey::SaslHandshake.request_header_version(1), 1);
     }
 }
-// RENAME all place index

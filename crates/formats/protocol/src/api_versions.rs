@@ -18,9 +18,11 @@ impl ApiVersionsRequest {
 /// Returns whether `text` consists of letters, digits, dots and dashes, and starts and ends with a
 /// letter or digit.
 fn is_valid_software_name(text: &str) -> bool {
-    let edge = |c: Option<char>| c.is_some_and(|c| c.is_ascii_alphanumeric());
-    let inside = |c: char| c.is_ascii_alphanumeric() || c == '.' || c == '-';
-    edge(text.chars().next()) && edge(text.chars().last()) && text.chars().all(inside)
+    let is_valid_edge = |c: Option<char>| c.is_some_and(|c| c.is_ascii_alphanumeric());
+    let is_valid_char = |c: char| c.is_ascii_alphanumeric() || c == '.' || c == '-';
+    is_valid_edge(text.chars().next())
+        && is_valid_edge(text.chars().last())
+        && text.chars().all(is_valid_char)
 }
 
 #[cfg(test)]
@@ -50,5 +52,3 @@ mod tests {
         }
     }
 }
-// RENAME all edge is_valid_edge
-// RENAME all inside is_valid_char

@@ -14,12 +14,12 @@ pub trait CoordinatorKey: Message {
 
 /// Encodes the record type followed by the key in version 0. Fails if a string is too long.
 pub fn encode_key<K: CoordinatorKey>(key: &K) -> Result<Bytes, EncodeError> {
-    with_prefix(K::TYPE, key, 0)
+    encode_with_prefix(K::TYPE, key, 0)
 }
 
 /// Encodes the version followed by the value. Fails if the version cannot represent the value.
 pub fn encode_value<M: Message>(value: &M, version: i16) -> Result<Bytes, EncodeError> {
-    with_prefix(version, value, version)
+    encode_with_prefix(version, value, version)
 }
 
 /// Decodes a value that is prefixed with its version.
@@ -29,8 +29,11 @@ pub fn decode_value<M: Message>(bytes: Bytes) -> Result<M, DecodeError> {
     M::decode(&mut reader, version)
 }
 
-// RENAME with_prefix encode_with_prefix
-fn with_prefix<M: Message>(prefix: i16, message: &M, version: i16) -> Result<Bytes, EncodeError> {
+fn encode_with_prefix<M: Message>(
+    prefix: i16,
+    message: &M,
+    version: i16,
+) -> Result<Bytes, EncodeError> {
     let mut writer = Writer::with_capacity(128);
     writer.i16(prefix);
     message.encode(&mut writer, version)?;

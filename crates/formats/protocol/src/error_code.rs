@@ -172,8 +172,8 @@ impl ErrorCode {
     /// Returns `None` if Kafka 4.4.0 does not define `code`.
     #[must_use]
     pub fn from_code(code: i16) -> Option<Self> {
-        let place = usize::try_from(code.checked_add(1)?).ok()?;
-        ALL.get(place).map(|(error, ..)| *error)
+        let index = usize::try_from(code.checked_add(1)?).ok()?;
+        ALL.get(index).map(|(error, ..)| *error)
     }
 
     /// Returns Kafka's name, such as `NOT_LEADER_OR_FOLLOWER`.
@@ -222,8 +222,8 @@ mod tests {
 
     #[test]
     fn every_error_round_trips_through_its_code() {
-        for (place, error) in ErrorCode::all().enumerate() {
-            assert_eq!(usize::try_from(error.code() + 1), Ok(place), "{error}");
+        for (index, error) in ErrorCode::all().enumerate() {
+            assert_eq!(usize::try_from(error.code() + 1), Ok(index), "{error}");
             assert_eq!(ErrorCode::from_code(error.code()), Some(error));
         }
         assert_eq!(ErrorCode::from_code(-2), None);
@@ -236,4 +236,3 @@ mod tests {
         assert!(ErrorCode::NotLeaderOrFollower.is_retriable() && !ErrorCode::None.is_retriable());
     }
 }
-// RENAME all place index

@@ -47,37 +47,37 @@ fn field_position(api: ApiKey, version: i16) -> Option<FieldPosition> {
         | ApiKey::SyncGroup => 1,
         _ => 0,
     };
-    let place = match api {
+    let position = match api {
         ApiKey::CreateDelegationToken | ApiKey::DescribeDelegationToken => FieldPosition::Last,
         ApiKey::RenewDelegationToken | ApiKey::ExpireDelegationToken => FieldPosition::At(10),
         ApiKey::OffsetDelete => FieldPosition::At(2),
         _ => FieldPosition::At(0),
     };
-    (version >= since).then_some(place)
+    (version >= since).then_some(position)
 }
 
 /// Raises the throttle time of an encoded response to at least `milliseconds`. Returns the
 /// resulting throttle time.
 pub fn raise_throttle_time(frame: &mut Frame, api: ApiKey, version: i16, milliseconds: i32) -> i32 {
     let tags = usize::from(api.response_header_version(version) >= 1);
-    let place = field_position(api, version);
-    let (Some(place), Some(Piece::Bytes(bytes))) = (place, frame.pieces.first_mut()) else {
+    let position = field_position(api, version);
+    let (Some(position), Some(Piece::Bytes(bytes))) = (position, frame.pieces.first_mut()) else {
         return milliseconds;
     };
-    let at = match place {
-        FieldPosition::At(others) => 4 + tags + others,
+    let at = match position {
+        FieldPosition::At(preceding_bytes) => 4 + tags + preceding_bytes,
         FieldPosition::Last => bytes.len().saturating_sub(4 + tags),
     };
-    let known = bytes.get(at..).and_then(|rest| rest.first_chunk());
-    let Some(known) = known.copied().map(i32::from_be_bytes) else {
+    let current = bytes.get(at..).and_then(|rest| rest.first_chunk());
+    let Some(current) = current.copied().map(i32::from_be_bytes) else {
         return milliseconds;
     };
-    if known < milliseconds {
+    if current < milliseconds {
         let mut changed = bytes.to_vec();
         changed.splice(at..at + 4, milliseconds.to_be_bytes());
         *bytes = changed.into();
     }
-    known.max(milliseconds)
+    current.max(milliseconds)
 }
 
 #[cfg(test)]
@@ -113,9 +113,9 @@ mod tests {
 
     #[test]
     fn throttle_time_position_matches_schemas() {
-        let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("schemas/messages");
+        let dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("schemas/messages");
         let mut checked = 0;
-        for entry in fs::read_dir(folder).expect("schemas") {
+        for entry in fs::read_dir(dir).expect("schemas") {
             let text = fs::read_to_string(entry.expect("a file").path()).expect("a schema");
             let key = text
                 .split("key=")
@@ -171,7 +171,3 @@ mod tests {
         assert_eq!(bytes[15..19], 3_i32.to_be_bytes());
     }
 }
-// RENAME all place position
-// RENAME all known current
-// RENAME all others preceding_bytes
-// RENAME all folder dir

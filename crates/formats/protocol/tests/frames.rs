@@ -67,14 +67,14 @@ fn unknown_api_versions_version_gets_v0_response() {
         correlation_id: 7,
     };
     assert_eq!(error, expected);
-    let answer = ApiVersionsResponse {
+    let response = ApiVersionsResponse {
         error_code: ErrorCode::UnsupportedVersion.code(),
         ..Default::default()
     };
-    let frame = to_bytes(encode_response(ApiKey::ApiVersions, 0, 7, &answer).expect("encodes"));
+    let frame = to_bytes(encode_response(ApiKey::ApiVersions, 0, 7, &response).expect("encodes"));
     assert_eq!(frame, [0, 0, 0, 7, 0, 35, 0, 0, 0, 0].as_slice());
     // The response header has no tagged fields in any version.
-    let frame = to_bytes(encode_response(ApiKey::ApiVersions, 4, 7, &answer).expect("encodes"));
+    let frame = to_bytes(encode_response(ApiKey::ApiVersions, 4, 7, &response).expect("encodes"));
     assert_eq!(frame[..6], [0, 0, 0, 7, 0, 35]);
     assert_eq!(
         decode_response::<ApiVersionsRequest>(4, frame).map(|(id, _)| id),
@@ -126,9 +126,16 @@ fn fetch_response_does_not_copy_records() {
         ..Default::default()
     };
     let frame = encode_response(ApiKey::Fetch, 17, 1, &response).expect("encodes");
-    let held =
+    let shares_buffer =
         |piece: &Piece| matches!(piece, Piece::Bytes(bytes) if bytes.as_ptr() == records.as_ptr());
-    assert_eq!(frame.pieces.iter().filter(|piece| held(piece)).count(), 1);
+    assert_eq!(
+        frame
+            .pieces
+            .iter()
+            .filter(|piece| shares_buffer(piece))
+            .count(),
+        1
+    );
     assert_eq!(frame.pieces.len(), 3);
 }
 
@@ -149,16 +156,16 @@ fn decoded_produce_request_borrows_from_frame() {
         ..Default::default()
     };
     let frame = to_bytes(encode_request(9, 1, None, &request).expect("encodes"));
-    let within = frame.as_ptr_range();
+    let frame_range = frame.as_ptr_range();
     let (header, reader) = decode_request_header(frame.clone()).expect("a header");
     let decoded: ProduceRequest = decode_request(&header, reader).expect("a request");
     assert_eq!(decoded, request);
-    assert!(within.contains(&decoded.topic_data[0].name.as_bytes().as_ptr()));
+    assert!(frame_range.contains(&decoded.topic_data[0].name.as_bytes().as_ptr()));
     let records = decoded.topic_data[0].partition_data[0]
         .records
         .clone()
         .expect("records");
-    assert!(within.contains(&records.into_bytes().expect("memory").as_ptr()));
+    assert!(frame_range.contains(&records.into_bytes().expect("memory").as_ptr()));
 }
 
 #[test]
@@ -233,6 +240,3 @@ fn coordinator_records_start_with_type_and_version() {
     let unknown = group::decode_key(Bytes::from_static(&[0, 99])).expect_err("unknown");
     assert_eq!(unknown.problem, codec::Problem::Unknown(99));
 }
-// RENAME all answer response
-// RENAME all held shares_buffer
-// RENAME all within frame_range

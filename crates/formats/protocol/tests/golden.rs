@@ -39,9 +39,9 @@ fn kafka_messages_round_trip_byte_for_byte() {
     for golden in golden() {
         let (name, version) = (golden.name, golden.version);
         match round_trip_by_name(name, version, &golden.bytes) {
-            Ok(ours) if ours == golden.bytes => {}
-            Ok(ours) => failures.push(format!(
-                "{name} v{version}\n  kafka {:02x?}\n  ours  {ours:02x?}",
+            Ok(encoded) if encoded == golden.bytes => {}
+            Ok(encoded) => failures.push(format!(
+                "{name} v{version}\n  kafka {:02x?}\n  ours  {encoded:02x?}",
                 golden.bytes
             )),
             Err(error) => failures.push(format!("{name} v{version}: {error}")),
@@ -72,4 +72,3 @@ fn golden_file_covers_every_message_and_version() {
     protocol::for_each_message!(is_there);
     assert!(seen.is_empty(), "not known here: {seen:?}");
 }
-// RENAME all ours encoded

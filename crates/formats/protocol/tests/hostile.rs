@@ -27,8 +27,7 @@ struct Tally {
     decoded: u64,
 }
 
-// RENAME mutants mutations_per_version
-fn mutants() -> usize {
+fn mutations_per_version() -> usize {
     std::env::var("HIGHWATER_MUTANTS")
         .ok()
         .and_then(|count| count.parse().ok())
@@ -42,16 +41,16 @@ fn check_decode<M: Message>(version: i16, bytes: Vec<u8>, tally: &mut Tally) {
     let mut reader = Reader::new(frame.clone());
     let before = ALLOCATOR.total_allocated();
     let result = M::decode(&mut reader, version);
-    let taken = ALLOCATOR.total_allocated() - before;
+    let allocated = ALLOCATOR.total_allocated() - before;
     let allowed =
         frame.len() * DECODED_BYTES_PER_FRAME_BYTE + DECODED_BYTES_BASE + HANDLE_OVERHEAD_BYTES;
     assert!(
-        taken <= allowed,
-        "{} v{version} took {taken} bytes for {frame:02x?}",
+        allocated <= allowed,
+        "{} v{version} took {allocated} bytes for {frame:02x?}",
         M::NAME
     );
     assert!(
-        reader.charged() <= taken,
+        reader.charged() <= allocated,
         "{} v{version}: charged more than was taken",
         M::NAME
     );
@@ -81,8 +80,8 @@ fn check_mutations<M: Message>(
         .bytes()
         .fold(0_u64, |sum, byte| sum.wrapping_mul(31) + u64::from(byte));
     let mut random = Random::new(name.wrapping_add(version.cast_unsigned().into()));
-    for place in 0..count {
-        let mut bytes = originals[place % originals.len()].clone();
+    for index in 0..count {
+        let mut bytes = originals[index % originals.len()].clone();
         mutate(&mut random, &mut bytes);
         check_decode::<M>(version, bytes, tally);
     }
@@ -97,9 +96,9 @@ fn check_huge_arrays<M: Message>(version: i16, original: &[u8], tally: &mut Tall
         &[0xb1, 0xea, 0x01],
         &[0x80, 0x80, 0x06],
     ];
-    for place in 0..original.len().min(64) {
+    for index in 0..original.len().min(64) {
         for (count, filler) in COUNTS.iter().flat_map(|count| [(count, 0), (count, 1)]) {
-            let mut bytes = original[..place].to_vec();
+            let mut bytes = original[..index].to_vec();
             bytes.extend(*count);
             bytes.resize(LEN, filler);
             check_decode::<M>(version, bytes, tally);
@@ -120,7 +119,7 @@ fn corrupt_messages_neither_panic_nor_exceed_memory_budget() {
     }
     let mut tally = Tally::default();
     let mut bombs = Tally::default();
-    let requests = mutants();
+    let requests = mutations_per_version();
     macro_rules! try_message {
         ($message:ty) => {
             for version in <$message>::LOWEST_VERSION..=<$message>::HIGHEST_VERSION {
@@ -174,5 +173,3 @@ fn check_corrupt_headers() {
         }
     }
 }
-// RENAME all place index
-// RENAME all taken allocated

@@ -21,8 +21,7 @@ pub struct Batch {
 impl Batch {
     /// Parses the first batch in `records`. Fails if its header is invalid or the batch is
     /// truncated.
-    // RENAME first parse_first
-    pub fn first(records: &Bytes) -> Result<Self, BatchError> {
+    pub fn parse_first(records: &Bytes) -> Result<Self, BatchError> {
         let header = BatchHeader::parse(records)?;
         let needed = header.size_in_bytes();
         if needed > records.len() {
@@ -40,12 +39,11 @@ impl Batch {
 
     /// Like [`Batch::parse_first`], but also accepts a v0 or v1 message, which Kafka wrote to logs
     /// before 0.11. Such a message gets an equivalent batch header.
-    // RENAME stored parse_stored
-    pub fn stored(records: &Bytes) -> Result<Self, BatchError> {
+    pub fn parse_stored(records: &Bytes) -> Result<Self, BatchError> {
         if !old_format::is_old(records) {
-            return Self::first(records);
+            return Self::parse_first(records);
         }
-        let (header, bytes) = old_format::first(records)?;
+        let (header, bytes) = old_format::parse_first(records)?;
         Ok(Self { header, bytes })
     }
 
@@ -131,8 +129,7 @@ impl Batch {
     /// checksum covers neither, so the caller can write this header followed by the unchanged
     /// [`Batch::body`].
     #[must_use]
-    // RENAME placed header_for_append
-    pub fn placed(&self, base_offset: Offset, leader_epoch: LeaderEpoch) -> BatchHeader {
+    pub fn header_for_append(&self, base_offset: Offset, leader_epoch: LeaderEpoch) -> BatchHeader {
         BatchHeader {
             base_offset,
             leader_epoch,
@@ -143,15 +140,14 @@ impl Batch {
     /// Like [`Batch::header_for_append`], but also sets the timestamp type and maximum timestamp.
     /// Updates the checksum without reading the records.
     #[must_use]
-    // RENAME placed_at header_with_timestamp
-    pub fn placed_at(
+    pub fn header_with_timestamp(
         &self,
         base_offset: Offset,
         leader_epoch: LeaderEpoch,
         timestamp_type: TimestampType,
         max_timestamp: Timestamp,
     ) -> BatchHeader {
-        let mut header = self.placed(base_offset, leader_epoch);
+        let mut header = self.header_for_append(base_offset, leader_epoch);
         if header.timestamp_type() == timestamp_type && header.max_timestamp == max_timestamp {
             return header;
         }
@@ -187,8 +183,10 @@ impl Batch {
 
     /// Builds a batch from `bytes`, which hold space for the header followed by the records.
     /// Computes the length and checksum.
-    // RENAME sealed from_header_and_records
-    pub(crate) fn sealed(mut header: BatchHeader, mut bytes: Vec<u8>) -> Result<Self, BatchError> {
+    pub(crate) fn from_header_and_records(
+        mut header: BatchHeader,
+        mut bytes: Vec<u8>,
+    ) -> Result<Self, BatchError> {
         let length = bytes.len() - BATCH_PREFIX;
         header.length = i32::try_from(length).map_err(|_| BatchError::TooLarge {
             bytes: bytes.len(),
@@ -208,7 +206,7 @@ impl Batch {
     pub fn records(&self, inflated_bytes_max: u64) -> Result<RecordIter, BatchError> {
         if self.is_old_format() {
             let old = OldRecords::new(&self.header, &self.bytes, inflated_bytes_max)?;
-            return Ok(RecordIter::of_old_format(self.header, old));
+            return Ok(RecordIter::from_old_format(self.header, old));
         }
         let records = self
             .header
@@ -259,8 +257,8 @@ impl Iterator for Batches {
             return None;
         }
         let batch = match self.accepts_old_format {
-            true => Batch::stored(&self.rest),
-            false => Batch::first(&self.rest),
+            true => Batch::parse_stored(&self.rest),
+            false => Batch::parse_first(&self.rest),
         };
         let consumed = batch
             .as_ref()

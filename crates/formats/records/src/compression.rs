@@ -153,10 +153,10 @@ mod tests {
             .collect();
         for codec in Compression::ALL {
             for len in [0, 1, 100, 32 * 1024, 32 * 1024 + 1, text.len()] {
-                let small: Bytes = codec.deflate(&text[..len]).into();
-                let back = codec.inflate(&small, len as u64);
+                let compressed: Bytes = codec.deflate(&text[..len]).into();
+                let decompressed = codec.inflate(&compressed, len as u64);
                 assert_eq!(
-                    back.as_deref(),
+                    decompressed.as_deref(),
                     Ok(&text[..len]),
                     "{} of {len}",
                     codec.name()
@@ -175,9 +175,9 @@ mod tests {
             Compression::Lz4,
             Compression::Zstd,
         ] {
-            let small: Bytes = codec.deflate(&zeros).into();
+            let compressed: Bytes = codec.deflate(&zeros).into();
             let error = Err(BatchError::InflatedTooLarge { bytes_max: 1000 });
-            assert_eq!(codec.inflate(&small, 1000), error, "{}", codec.name());
+            assert_eq!(codec.inflate(&compressed, 1000), error, "{}", codec.name());
         }
     }
 
@@ -190,21 +190,20 @@ mod tests {
             Compression::Lz4,
             Compression::Zstd,
         ] {
-            let small = codec.deflate(&text);
-            for at in 0..small.len() {
-                let mut bad = small.clone();
-                bad[at] ^= 0x5a;
-                let _ = codec.inflate(&bad.into(), 1 << 20);
+            let compressed = codec.deflate(&text);
+            for at in 0..compressed.len() {
+                let mut corrupt = compressed.clone();
+                corrupt[at] ^= 0x5a;
+                let _ = codec.inflate(&corrupt.into(), 1 << 20);
                 // An LZ4 frame that lacks only its end mark still has all its blocks.
-                let whole = codec == Compression::Lz4 && small.len() - at <= 4;
-                let cut = codec.inflate(&small[..at].to_vec().into(), 1 << 20);
-                assert!(whole || cut.is_err() || cut.is_ok_and(|cut| cut.len() < text.len()));
+                let has_all_blocks = codec == Compression::Lz4 && compressed.len() - at <= 4;
+                let truncated = codec.inflate(&compressed[..at].to_vec().into(), 1 << 20);
+                assert!(
+                    has_all_blocks
+                        || truncated.is_err()
+                        || truncated.is_ok_and(|truncated| truncated.len() < text.len())
+                );
             }
         }
     }
 }
-// RENAME all small compressed
-// RENAME all back decompressed
-// RENAME all bad corrupt
-// RENAME all whole has_all_blocks
-// RENAME all cut truncated

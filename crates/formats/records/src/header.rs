@@ -64,8 +64,7 @@ pub struct BatchHeader {
     pub record_count: i32,
 }
 
-// RENAME array read_array
-fn array<const N: usize>(bytes: &[u8; HEADER_LEN], at: usize) -> [u8; N] {
+fn read_array<const N: usize>(bytes: &[u8; HEADER_LEN], at: usize) -> [u8; N] {
     let mut out = [0; N];
     out.copy_from_slice(&bytes[at..at + N]);
     out
@@ -96,21 +95,21 @@ impl BatchHeader {
                 available: bytes.len() as u64,
             });
         };
-        let length = i32::from_be_bytes(array(header, 8));
+        let length = i32::from_be_bytes(read_array(header, 8));
         if usize::try_from(length).is_ok_and(|length| length + BATCH_PREFIX >= HEADER_LEN) {
             Ok(Self {
-                base_offset: Offset(i64::from_be_bytes(array(header, 0))),
+                base_offset: Offset(i64::from_be_bytes(read_array(header, 0))),
                 length,
-                leader_epoch: LeaderEpoch(i32::from_be_bytes(array(header, LEADER_EPOCH_AT))),
-                crc: u32::from_be_bytes(array(header, CRC_AT)),
-                attributes: i16::from_be_bytes(array(header, ATTRIBUTES_AT)),
-                last_offset_delta: i32::from_be_bytes(array(header, 23)),
-                base_timestamp: Timestamp(i64::from_be_bytes(array(header, 27))),
-                max_timestamp: Timestamp(i64::from_be_bytes(array(header, MAX_TIMESTAMP_AT))),
-                producer_id: ProducerId(i64::from_be_bytes(array(header, 43))),
-                producer_epoch: ProducerEpoch(i16::from_be_bytes(array(header, 51))),
-                base_sequence: i32::from_be_bytes(array(header, 53)),
-                record_count: i32::from_be_bytes(array(header, 57)),
+                leader_epoch: LeaderEpoch(i32::from_be_bytes(read_array(header, LEADER_EPOCH_AT))),
+                crc: u32::from_be_bytes(read_array(header, CRC_AT)),
+                attributes: i16::from_be_bytes(read_array(header, ATTRIBUTES_AT)),
+                last_offset_delta: i32::from_be_bytes(read_array(header, 23)),
+                base_timestamp: Timestamp(i64::from_be_bytes(read_array(header, 27))),
+                max_timestamp: Timestamp(i64::from_be_bytes(read_array(header, MAX_TIMESTAMP_AT))),
+                producer_id: ProducerId(i64::from_be_bytes(read_array(header, 43))),
+                producer_epoch: ProducerEpoch(i16::from_be_bytes(read_array(header, 51))),
+                base_sequence: i32::from_be_bytes(read_array(header, 53)),
+                record_count: i32::from_be_bytes(read_array(header, 57)),
             })
         } else {
             Err(BatchError::BadLength(length))

@@ -73,8 +73,8 @@ fn truncated() -> io::Error {
     )
 }
 
-fn reject(why: &str) -> io::Result<()> {
-    Err(io::Error::new(io::ErrorKind::InvalidData, why))
+fn reject(reason: &str) -> io::Result<()> {
+    Err(io::Error::new(io::ErrorKind::InvalidData, reason))
 }
 
 #[cfg(test)]
@@ -137,4 +137,3 @@ mod tests {
         }
     }
 }
-// RENAME all why reason

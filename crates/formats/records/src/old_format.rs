@@ -71,7 +71,7 @@ impl Message {
         let mut rest = bytes.split_to(needed);
         let crc = u32::from_be_bytes(take(&mut rest)?);
         let [magic, attributes] = take(&mut rest)?;
-        let (timestamp, known) = match magic {
+        let (timestamp, attribute_mask) = match magic {
             0 => (Timestamp::NONE, COMPRESSION_MASK),
             1 => {
                 let timestamp = Timestamp(i64::from_be_bytes(take(&mut rest)?));
@@ -90,7 +90,7 @@ impl Message {
             length,
             crc,
             magic: i8::from_be_bytes([magic]),
-            attributes: i16::from(attributes) & known,
+            attributes: i16::from(attributes) & attribute_mask,
             timestamp,
             key,
             value,
@@ -113,7 +113,7 @@ struct InnerOffsets {
 impl InnerOffsets {
     fn find(codec: Compression, compressed: &[u8]) -> Result<Self, BatchError> {
         let mut source = InflateSource::new(codec, compressed, INFLATED_BYTES_MAX)?;
-        let mut found: Option<Self> = None;
+        let mut offsets: Option<Self> = None;
         while !source.is_at_end()? {
             let mut prefix = [0; BATCH_PREFIX];
             for byte in &mut prefix {
@@ -126,7 +126,7 @@ impl InnerOffsets {
             if !source.skip(len)? {
                 return Err(malformed("it is truncated"));
             }
-            let inner = found.get_or_insert(Self {
+            let inner = offsets.get_or_insert(Self {
                 first: offset,
                 last: offset,
                 count: 0,
@@ -134,7 +134,7 @@ impl InnerOffsets {
             inner.last = offset;
             inner.count = inner.count.saturating_add(1);
         }
-        found.ok_or_else(|| malformed("the compressed message set is empty"))
+        offsets.ok_or_else(|| malformed("the compressed message set is empty"))
     }
 
     /// Returns the difference between the last and first offsets, or `None` if it is negative or
@@ -152,8 +152,7 @@ pub(crate) fn is_old(bytes: &[u8]) -> bool {
 
 /// Returns an equivalent batch header for the first message in `bytes`, and the bytes of that
 /// message. If a wrapper message cannot be decompressed, only its last offset is known.
-// RENAME first parse_first
-pub(crate) fn first(bytes: &Bytes) -> Result<(BatchHeader, Bytes), BatchError> {
+pub(crate) fn parse_first(bytes: &Bytes) -> Result<(BatchHeader, Bytes), BatchError> {
     let mut rest = bytes.clone();
     let message = Message::take(&mut rest)?;
     let bytes = bytes.slice(..bytes.len() - rest.len());
@@ -196,8 +195,7 @@ pub(crate) fn checksum(bytes: &[u8]) -> u32 {
 pub(crate) struct OldRecords {
     rest: Bytes,
     /// Added to the stored offsets to make them absolute.
-    // RENAME shift offset_adjustment
-    shift: i64,
+    offset_adjustment: i64,
     /// The timestamp of all records, if the broker assigned it.
     append_time: Option<Timestamp>,
 }
@@ -211,12 +209,12 @@ impl OldRecords {
     ) -> Result<Self, BatchError> {
         let message = Message::take(&mut bytes.clone())?;
         let codec = message.compression()?;
-        let is_stamped = header.timestamp_type() == TimestampType::LogAppendTime;
-        let append_time = is_stamped.then_some(header.max_timestamp);
+        let is_log_append_time = header.timestamp_type() == TimestampType::LogAppendTime;
+        let append_time = is_log_append_time.then_some(header.max_timestamp);
         if codec == Compression::None {
             return Ok(Self {
                 rest: bytes.clone(),
-                shift: 0,
+                offset_adjustment: 0,
                 append_time,
             });
         }
@@ -230,7 +228,7 @@ impl OldRecords {
         };
         Ok(Self {
             rest,
-            shift,
+            offset_adjustment: shift,
             append_time,
         })
     }
@@ -238,7 +236,7 @@ impl OldRecords {
     fn read(&mut self) -> Result<Record, BatchError> {
         let message = Message::take(&mut self.rest)?;
         Ok(Record {
-            offset: Offset(message.offset.saturating_add(self.shift)),
+            offset: Offset(message.offset.saturating_add(self.offset_adjustment)),
             timestamp: self.append_time.unwrap_or(message.timestamp),
             key: message.key,
             value: message.value,
@@ -261,6 +259,3 @@ impl Iterator for OldRecords {
         Some(record)
     }
 }
-// RENAME all known attribute_mask
-// RENAME all found offsets
-// RENAME all is_stamped is_log_append_time

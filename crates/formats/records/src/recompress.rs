@@ -29,14 +29,14 @@ impl Batch {
         inflated_bytes_max: u64,
         batch_bytes_max: usize,
     ) -> Result<Self, BatchError> {
-        let present = self.header().compression()?;
-        if present == codec {
+        let current_codec = self.header().compression()?;
+        if current_codec == codec {
             return Ok(self.clone());
         }
         let mut records = LimitedReader {
-            reader: present
+            reader: current_codec
                 .reader(self.body_slice())
-                .map_err(|error| present.inflate_error(&error))?,
+                .map_err(|error| current_codec.inflate_error(&error))?,
             left: inflated_bytes_max,
             is_at_end: false,
             exceeded_limit: false,
@@ -58,10 +58,10 @@ impl Batch {
                 bytes_max: batch_bytes_max,
             });
         }
-        compressed.map_err(|error| present.inflate_error(&error))?;
+        compressed.map_err(|error| current_codec.inflate_error(&error))?;
         let mut header = *self.header();
         header.attributes = (header.attributes & !CODEC_BITS) | i16::from(codec.id());
-        Self::sealed(header, out.bytes)
+        Self::from_header_and_records(header, out.bytes)
     }
 }
 
@@ -76,8 +76,8 @@ fn compress(
         .by_ref()
         .take(BUFFERED_BYTES_MAX)
         .read_to_end(&mut first)?;
-    let counted = first.len() as u64;
-    let size = (counted < BUFFERED_BYTES_MAX).then_some(counted);
+    let buffered_bytes = first.len() as u64;
+    let size = (buffered_bytes < BUFFERED_BYTES_MAX).then_some(buffered_bytes);
     codec.compress(level, &mut first.as_slice().chain(records), size, out)
 }
 
@@ -154,18 +154,18 @@ mod tests {
             for time in 0..50 {
                 builder.append(Timestamp(time), Some(b"key"), Some(&[b'v'; 200]), &[]);
             }
-            let batch = Batch::first(&builder.build()).expect("whole");
-            let again = batch
+            let batch = Batch::parse_first(&builder.build()).expect("whole");
+            let recompressed = batch
                 .recompressed(to, None, 1 << 20, 1 << 20)
                 .expect("inflates");
-            assert_eq!(again.verify_crc(), Ok(()));
-            assert_eq!(again.header().compression(), Ok(to));
-            assert_eq!(again.header().base_sequence, 3);
+            assert_eq!(recompressed.verify_crc(), Ok(()));
+            assert_eq!(recompressed.header().compression(), Ok(to));
+            assert_eq!(recompressed.header().base_sequence, 3);
             let list = |batch: &Batch| -> Vec<_> {
                 let records = batch.records(1 << 20).expect("inflates");
                 records.map(|record| record.expect("whole")).collect()
             };
-            assert_eq!(list(&again), list(&batch));
+            assert_eq!(list(&recompressed), list(&batch));
         }
     }
 
@@ -176,15 +176,15 @@ mod tests {
             let value = format!("{} {} {}", time, time * 7919 % 10_007, time * time % 9973);
             builder.append(Timestamp(time), None, Some(value.as_bytes()), &[]);
         }
-        let batch = Batch::first(&builder.build()).expect("whole");
+        let batch = Batch::parse_first(&builder.build()).expect("whole");
         for (codec, low, high) in [(Compression::Gzip, 1, 9), (Compression::Zstd, -50, 19)] {
             let size = |level| {
-                let again = batch
+                let recompressed = batch
                     .recompressed(codec, level, 1 << 20, 1 << 20)
                     .expect("inflates");
-                let records = again.records(1 << 20).expect("inflates").count();
+                let records = recompressed.records(1 << 20).expect("inflates").count();
                 assert_eq!(records, 2000);
-                again.bytes().len()
+                recompressed.bytes().len()
             };
             assert!(size(Some(high)) < size(Some(low)), "{}", codec.name());
             assert!(size(None) <= size(Some(low)), "{}", codec.name());
@@ -195,10 +195,10 @@ mod tests {
     fn records_above_decompression_limit_are_rejected() {
         let mut builder = BatchBuilder::new(Offset::ZERO).compression(Compression::Zstd);
         builder.append(Timestamp(0), None, Some(&vec![0; 1 << 20]), &[]);
-        let batch = Batch::first(&builder.build()).expect("whole");
-        let refused = batch.recompressed(Compression::None, None, 1000, 1 << 20);
+        let batch = Batch::parse_first(&builder.build()).expect("whole");
+        let result = batch.recompressed(Compression::None, None, 1000, 1 << 20);
         assert!(matches!(
-            refused,
+            result,
             Err(BatchError::InflatedTooLarge { bytes_max: 1000 })
         ));
     }
@@ -210,26 +210,22 @@ mod tests {
         for from in [Compression::Gzip, Compression::Lz4, Compression::Zstd] {
             let mut builder = BatchBuilder::new(Offset::ZERO).compression(from);
             builder.append(Timestamp(0), None, Some(&value), &[]);
-            let batch = Batch::first(&builder.build()).expect("whole");
+            let batch = Batch::parse_first(&builder.build()).expect("whole");
             for to in Compression::ALL.into_iter().filter(|to| *to != from) {
-                let again = batch.recompressed(to, None, 4 << 20, 4 << 20);
-                let again = again.expect("within the limits");
-                assert_eq!(again.verify_crc(), Ok(()));
-                let mut records = again.records(4 << 20).expect("inflates");
+                let recompressed = batch.recompressed(to, None, 4 << 20, 4 << 20);
+                let recompressed = recompressed.expect("within the limits");
+                assert_eq!(recompressed.verify_crc(), Ok(()));
+                let mut records = recompressed.records(4 << 20).expect("inflates");
                 let record = records.next().expect("one").expect("whole");
                 assert!(record.value.as_deref() == Some(&*value), "{}", to.name());
 
-                let size = again.bytes().len();
+                let size = recompressed.bytes().len();
                 let exact = batch.recompressed(to, None, 4 << 20, size);
-                assert_eq!(exact.as_ref(), Ok(&again));
-                let refused = batch.recompressed(to, None, 4 << 20, size - 1);
-                let error = refused.expect_err("one byte too many");
+                assert_eq!(exact.as_ref(), Ok(&recompressed));
+                let result = batch.recompressed(to, None, 4 << 20, size - 1);
+                let error = result.expect_err("one byte too many");
                 assert_eq!(error.kind(), crate::BatchErrorKind::TooLarge);
             }
         }
     }
 }
-// RENAME all present current_codec
-// RENAME all again recompressed
-// RENAME all refused result
-// RENAME all counted buffered_bytes

@@ -48,8 +48,7 @@ impl RecordIter {
         }
     }
 
-    // RENAME of_old_format from_old_format
-    pub(crate) fn of_old_format(header: BatchHeader, records: OldRecords) -> Self {
+    pub(crate) fn from_old_format(header: BatchHeader, records: OldRecords) -> Self {
         Self {
             old: Some(records),
             ..Self::new(header, Bytes::new())
@@ -58,7 +57,7 @@ impl RecordIter {
 
     fn read(&mut self) -> Result<Record, BatchError> {
         let mut source = SliceSource::new(&self.rest);
-        let shape = walk_record(&mut source, self.index)?;
+        let summary = walk_record(&mut source, self.index)?;
         let len = usize::try_from(source.position()).unwrap_or(usize::MAX);
         // `walk_record` has checked that every field is within bounds.
         let mut fields = FieldReader {
@@ -82,11 +81,11 @@ impl RecordIter {
                 self.header
                     .base_timestamp
                     .0
-                    .wrapping_add(shape.timestamp_delta),
+                    .wrapping_add(summary.timestamp_delta),
             ),
             TimestampType::LogAppendTime => self.header.max_timestamp,
         };
-        let offset = self.header.base_offset + i64::from(shape.offset_delta);
+        let offset = self.header.base_offset + i64::from(summary.offset_delta);
         Ok(Record {
             offset,
             timestamp,
@@ -153,4 +152,3 @@ impl Iterator for RecordIter {
         Some(record)
     }
 }
-// RENAME all shape summary

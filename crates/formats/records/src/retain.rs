@@ -84,8 +84,11 @@ fn nullable<'a>(bytes: &'a [u8], at: &mut usize) -> Option<Option<&'a [u8]>> {
     Some(Some(field))
 }
 
-// RENAME locate locate_record
-fn locate<'a>(records: &'a [u8], start: usize, header: &BatchHeader) -> Option<LocatedRecord<'a>> {
+fn locate_record<'a>(
+    records: &'a [u8],
+    start: usize,
+    header: &BatchHeader,
+) -> Option<LocatedRecord<'a>> {
     let mut at = start;
     let length = usize::try_from(varint(records, &mut at)?).ok()?;
     let end = at.checked_add(length)?;
@@ -118,7 +121,7 @@ fn walk<'a>(
 ) -> Result<(), BatchError> {
     let mut at = 0;
     for index in 0..header.record_count {
-        let Some(record) = locate(records, at, header) else {
+        let Some(record) = locate_record(records, at, header) else {
             return Err(BatchError::BadRecord {
                 index,
                 reason: MALFORMED,
@@ -207,22 +210,22 @@ impl Batch {
     /// Fails like [`Batch::for_each_key`].
     pub fn retain(
         &self,
-        terms: &RetainOptions,
+        options: &RetainOptions,
         keep: impl FnMut(RecordKey<'_>) -> bool,
     ) -> Result<Retained, BatchError> {
         match self.is_old_format() {
-            true => self.retain_old_format(terms, keep),
-            false => self.retain_v2(terms, keep),
+            true => self.retain_old_format(options, keep),
+            false => self.retain_v2(options, keep),
         }
     }
 
     fn retain_v2(
         &self,
-        terms: &RetainOptions,
+        options: &RetainOptions,
         mut keep: impl FnMut(RecordKey<'_>) -> bool,
     ) -> Result<Retained, BatchError> {
         let header = self.header();
-        let records = self.inflated(terms.inflated_bytes_max)?;
+        let records = self.inflated(options.inflated_bytes_max)?;
         let mut kept = RetainedRecords::default();
         walk(header, &records, |record| {
             if keep(record.key) {
@@ -231,40 +234,39 @@ impl Batch {
             ControlFlow::Continue(())
         })?;
         let gets_horizon =
-            header.delete_horizon().is_none() && (kept.has_tombstone || terms.is_expiring);
+            header.delete_horizon().is_none() && (kept.has_tombstone || options.is_expiring);
         if kept.count == 0 {
             return Ok(Retained::Nothing);
         }
         if kept.count == header.record_count && !gets_horizon {
             return Ok(Retained::Whole);
         }
-        let mut left = *header;
-        left.record_count = kept.count;
-        left.max_timestamp = kept.max_timestamp.unwrap_or(header.max_timestamp);
+        let mut new_header = *header;
+        new_header.record_count = kept.count;
+        new_header.max_timestamp = kept.max_timestamp.unwrap_or(header.max_timestamp);
         let mut bytes = kept.copy(&records);
         if gets_horizon {
-            bytes = with_base_timestamp(&left, &bytes, terms.delete_horizon)?;
-            left.base_timestamp = terms.delete_horizon;
-            left.attributes |= DELETE_HORIZON;
+            bytes = with_base_timestamp(&new_header, &bytes, options.delete_horizon)?;
+            new_header.base_timestamp = options.delete_horizon;
+            new_header.attributes |= DELETE_HORIZON;
         }
         let codec = header.compression()?;
         if header.is_compressed() {
-            let small = codec.deflate(bytes.get(HEADER_LEN..).unwrap_or_default());
+            let compressed = codec.deflate(bytes.get(HEADER_LEN..).unwrap_or_default());
             bytes.truncate(HEADER_LEN);
-            bytes.extend_from_slice(&small);
+            bytes.extend_from_slice(&compressed);
         }
-        Self::sealed(left, bytes).map(Retained::Rewritten)
+        Self::from_header_and_records(new_header, bytes).map(Retained::Rewritten)
     }
 
     /// Returns an empty batch with the same offset range and producer fields. Cannot fail for a
     /// parsed batch.
-    // RENAME emptied without_records
-    pub fn emptied(&self) -> Result<Self, BatchError> {
+    pub fn without_records(&self) -> Result<Self, BatchError> {
         let mut header = *self.header();
         header.attributes &= !(COMPRESSION_MASK | DELETE_HORIZON);
         header.base_timestamp = header.max_timestamp;
         header.record_count = 0;
-        Self::sealed(header, vec![0; HEADER_LEN])
+        Self::from_header_and_records(header, vec![0; HEADER_LEN])
     }
 
     fn inflated(&self, bytes_max: u64) -> Result<Bytes, BatchError> {
@@ -274,29 +276,29 @@ impl Batch {
 
     fn retain_old_format(
         &self,
-        terms: &RetainOptions,
+        options: &RetainOptions,
         mut keep: impl FnMut(RecordKey<'_>) -> bool,
     ) -> Result<Retained, BatchError> {
         let header = self.header();
         let mut builder: Option<BatchBuilder> = None;
-        for record in self.records(terms.inflated_bytes_max)? {
+        for record in self.records(options.inflated_bytes_max)? {
             let record = record?;
             let (key, value) = (record.key.as_deref(), record.value.as_deref());
-            let asked = RecordKey {
+            let record_key = RecordKey {
                 offset: record.offset,
                 key,
                 has_value: value.is_some(),
             };
-            if !keep(asked) {
+            if !keep(record_key) {
                 continue;
             }
-            let begun = || {
+            let new_builder = || {
                 let new = BatchBuilder::new(record.offset).timestamp_type(header.timestamp_type());
                 header.compression().map(|codec| new.compression(codec))
             };
             let mut batch = match builder.take() {
                 Some(batch) => batch,
-                None => begun()?,
+                None => new_builder()?,
             };
             batch.append_at(record.offset, record.timestamp, key, value, &[]);
             builder = Some(batch);
@@ -304,8 +306,8 @@ impl Batch {
         let Some(builder) = builder else {
             return Ok(Retained::Nothing);
         };
-        let converted = Self::first(&builder.build())?;
-        Ok(match converted.retain_v2(terms, |_| true)? {
+        let converted = Self::parse_first(&builder.build())?;
+        Ok(match converted.retain_v2(options, |_| true)? {
             Retained::Whole => Retained::Rewritten(converted),
             other => other,
         })
@@ -333,8 +335,3 @@ fn with_base_timestamp(
     })?;
     Ok(out)
 }
-// RENAME all terms options
-// RENAME all left new_header
-// RENAME all small compressed
-// RENAME all asked record_key
-// RENAME all begun new_builder

@@ -43,11 +43,11 @@ impl Source for SliceSource<'_> {
 
     #[inline]
     fn skip(&mut self, count: usize) -> Result<bool, BatchError> {
-        let there = count <= self.bytes.len() - self.position;
-        if there {
+        let is_available = count <= self.bytes.len() - self.position;
+        if is_available {
             self.position += count;
         }
-        Ok(there)
+        Ok(is_available)
     }
 
     #[inline]
@@ -76,8 +76,7 @@ pub(crate) struct InflateSource<'a> {
     filled: usize,
     position: usize,
     /// Total size of all previous windows.
-    // RENAME passed previous_windows_bytes
-    passed: u64,
+    previous_windows_bytes: u64,
     bytes_max: u64,
 }
 
@@ -97,7 +96,7 @@ impl<'a> InflateSource<'a> {
             window,
             filled: 0,
             position: 0,
-            passed: 0,
+            previous_windows_bytes: 0,
             bytes_max,
         })
     }
@@ -114,7 +113,7 @@ impl<'a> InflateSource<'a> {
 
     #[cold]
     fn inflate_more(&mut self) -> Result<bool, BatchError> {
-        self.passed += self.filled as u64;
+        self.previous_windows_bytes += self.filled as u64;
         self.position = 0;
         self.filled = 0;
         self.filled = loop {
@@ -123,7 +122,7 @@ impl<'a> InflateSource<'a> {
                 other => break other.map_err(|error| self.codec.inflate_error(&error))?,
             }
         };
-        if self.passed + self.filled as u64 > self.bytes_max {
+        if self.previous_windows_bytes + self.filled as u64 > self.bytes_max {
             return Err(BatchError::InflatedTooLarge {
                 bytes_max: self.bytes_max,
             });
@@ -167,11 +166,10 @@ impl Source for InflateSource<'_> {
     }
 
     fn position(&self) -> u64 {
-        self.passed + self.position as u64
+        self.previous_windows_bytes + self.position as u64
     }
 
     fn is_at_end(&mut self) -> Result<bool, BatchError> {
         Ok(!self.refill()?)
     }
 }
-// RENAME all there is_available

@@ -96,10 +96,10 @@ impl AppendLimits {
             return Some(RejectionReason::MissingKey);
         }
         let (earliest, latest) = self.timestamp_range();
-        let free = self.timestamp_type == TimestampType::LogAppendTime
+        let is_allowed = self.timestamp_type == TimestampType::LogAppendTime
             || timestamp == Timestamp::NONE.0
             || (earliest..=latest).contains(&timestamp);
-        (!free).then_some(RejectionReason::TimestampOutOfRange {
+        (!is_allowed).then_some(RejectionReason::TimestampOutOfRange {
             timestamp,
             earliest,
             latest,
@@ -133,14 +133,11 @@ pub(crate) fn validate_for_append(
     check_header(header, limits)?;
     check_timestamp_type(header, limits)?;
     let codec = header.compression()?;
-    let walked = match (limits.validation, codec) {
+    let record_max_timestamp = match (limits.validation, codec) {
         (Validation::HeaderOnly, _) => {
-            let refusal = limits.rejection_reason(true, header.max_timestamp.0);
-            let refused = refusal.map(|refusal| RejectedRecord {
-                index: 0,
-                reason: refusal,
-            });
-            fail_if_rejected(refused.into_iter().collect(), header.max_timestamp)?
+            let reason = limits.rejection_reason(true, header.max_timestamp.0);
+            let rejected = reason.map(|reason| RejectedRecord { index: 0, reason });
+            fail_if_rejected(rejected.into_iter().collect(), header.max_timestamp)?
         }
         (Validation::Records, Compression::None) => {
             let mut source = SliceSource::new(batch.body_slice());
@@ -161,7 +158,7 @@ pub(crate) fn validate_for_append(
         }
     };
     let max_timestamp = match limits.timestamp_type {
-        TimestampType::CreateTime => walked,
+        TimestampType::CreateTime => record_max_timestamp,
         TimestampType::LogAppendTime => limits.now,
     };
     Ok(Validated {
@@ -195,9 +192,10 @@ fn check_header(header: &BatchHeader, limits: &AppendLimits) -> Result<(), Batch
 /// As in Kafka, a producer's `LogAppendTime` flag is treated as if every record had the batch's
 /// timestamp. It is rejected only if the topic uses `LogAppendTime` or the batch has no timestamp.
 fn check_timestamp_type(header: &BatchHeader, limits: &AppendLimits) -> Result<(), BatchError> {
-    let claimed = header.timestamp_type() == TimestampType::LogAppendTime;
-    let is_the_broker_s = limits.timestamp_type == TimestampType::LogAppendTime;
-    if claimed && (is_the_broker_s || header.max_timestamp == Timestamp::NONE) {
+    let batch_uses_append_time = header.timestamp_type() == TimestampType::LogAppendTime;
+    let topic_uses_append_time = limits.timestamp_type == TimestampType::LogAppendTime;
+    if batch_uses_append_time && (topic_uses_append_time || header.max_timestamp == Timestamp::NONE)
+    {
         return Err(BatchError::LogAppendTimeFromClient);
     }
     Ok(())
@@ -205,13 +203,13 @@ fn check_timestamp_type(header: &BatchHeader, limits: &AppendLimits) -> Result<(
 
 /// Returns `latest`, or an error if any record was rejected.
 fn fail_if_rejected(
-    refused: Vec<RejectedRecord>,
+    rejected: Vec<RejectedRecord>,
     latest: Timestamp,
 ) -> Result<Timestamp, BatchError> {
-    if refused.is_empty() {
+    if rejected.is_empty() {
         Ok(latest)
     } else {
-        Err(BatchError::RecordsRejected(refused))
+        Err(BatchError::RecordsRejected(rejected))
     }
 }
 
@@ -223,8 +221,8 @@ fn validate_records<S: Source>(
     record_bytes_max: u32,
 ) -> Result<Timestamp, BatchError> {
     let mut latest = Timestamp::NONE.0;
-    let mut refused = Vec::new();
-    let refused_max = REPORTED_REJECTIONS_BASE + header.size_in_bytes() / RECORD_BYTES_MIN;
+    let mut rejected = Vec::new();
+    let rejected_max = REPORTED_REJECTIONS_BASE + header.size_in_bytes() / RECORD_BYTES_MIN;
     for index in 0..header.record_count {
         if source.is_at_end()? {
             return Err(BatchError::RecordCountMismatch {
@@ -251,28 +249,18 @@ fn validate_records<S: Source>(
             }
             TimestampType::LogAppendTime => header.max_timestamp.0,
         };
-        if let Some(refusal) = limits.rejection_reason(record.has_key, timestamp)
-            && refused.len() < refused_max
+        if let Some(reason) = limits.rejection_reason(record.has_key, timestamp)
+            && rejected.len() < rejected_max
         {
-            refused.push(RejectedRecord {
-                index,
-                reason: refusal,
-            });
+            rejected.push(RejectedRecord { index, reason });
         }
         latest = latest.max(timestamp);
     }
     if source.is_at_end()? {
-        fail_if_rejected(refused, Timestamp(latest))
+        fail_if_rejected(rejected, Timestamp(latest))
     } else {
         Err(BatchError::RecordCountMismatch {
             reason: "bytes follow the last record",
         })
     }
 }
-// RENAME all refusal reason
-// RENAME all refused rejected
-// RENAME all refused_max rejected_max
-// RENAME all is_the_broker_s topic_uses_append_time
-// RENAME all claimed batch_uses_append_time
-// RENAME all free is_allowed
-// RENAME all walked record_max_timestamp

@@ -27,9 +27,9 @@ pub(crate) fn walk_record<S: Source>(
     index: i32,
 ) -> Result<RecordSummary, BatchError> {
     match walk_window(source.window()?) {
-        Some((shape, len)) => {
+        Some((summary, len)) => {
             source.skip(len)?;
-            Ok(shape)
+            Ok(summary)
         }
         None => walk_bytes(source, index),
     }
@@ -98,29 +98,29 @@ fn window_skip(bytes: &[u8], at: &mut usize) -> Option<bool> {
 /// The slow path of [`walk_record`].
 #[cold]
 fn walk_bytes<S: Source>(source: &mut S, index: i32) -> Result<RecordSummary, BatchError> {
-    let bad = |reason| BatchError::BadRecord { index, reason };
+    let malformed = |reason| BatchError::BadRecord { index, reason };
     let length = varint(source, index)?;
     if length < 0 {
-        return Err(bad("its length is negative"));
+        return Err(malformed("its length is negative"));
     }
     let start = source.position();
-    source.byte()?.ok_or_else(|| bad(ENDS_EARLY))?;
+    source.byte()?.ok_or_else(|| malformed(ENDS_EARLY))?;
     let timestamp_delta = varlong(source, index)?;
     let offset_delta = varint(source, index)?;
     let has_key = skip_nullable(source, index)?;
     skip_nullable(source, index)?;
     let headers = varint(source, index)?;
     if headers < 0 {
-        return Err(bad("its number of headers is negative"));
+        return Err(malformed("its number of headers is negative"));
     }
     for _ in 0..headers {
         if !skip_nullable(source, index)? {
-            return Err(bad("the length of a header's key is negative"));
+            return Err(malformed("the length of a header's key is negative"));
         }
         skip_nullable(source, index)?;
     }
     if source.position() - start != u64::from(length.unsigned_abs()) {
-        return Err(bad(
+        return Err(malformed(
             "its fields take more or fewer bytes than its length says",
         ));
     }
@@ -151,7 +151,7 @@ fn skip_nullable<S: Source>(source: &mut S, index: i32) -> Result<bool, BatchErr
 
 #[inline]
 fn varint<S: Source>(source: &mut S, index: i32) -> Result<i32, BatchError> {
-    let bits = unsigned(source, index, 5)?;
+    let bits = read_uvarint(source, index, 5)?;
     let bits = u32::try_from(bits).map_err(|_| BatchError::BadRecord {
         index,
         reason: BAD_VARINT,
@@ -162,21 +162,20 @@ fn varint<S: Source>(source: &mut S, index: i32) -> Result<i32, BatchError> {
 
 #[inline]
 fn varlong<S: Source>(source: &mut S, index: i32) -> Result<i64, BatchError> {
-    Ok(unzigzag(unsigned(source, index, 10)?))
+    Ok(unzigzag(read_uvarint(source, index, 10)?))
 }
 
 #[inline]
-// RENAME unsigned read_uvarint
-fn unsigned<S: Source>(source: &mut S, index: i32, bytes_max: u32) -> Result<u64, BatchError> {
+fn read_uvarint<S: Source>(source: &mut S, index: i32, bytes_max: u32) -> Result<u64, BatchError> {
     let mut bits = 0_u64;
-    for place in 0..bytes_max {
+    for byte_index in 0..bytes_max {
         let Some(byte) = source.byte()? else {
             return Err(BatchError::BadRecord {
                 index,
                 reason: ENDS_EARLY,
             });
         };
-        bits |= u64::from(byte & 0x7f) << (7 * place);
+        bits |= u64::from(byte & 0x7f) << (7 * byte_index);
         if byte & 0x80 == 0 {
             return Ok(bits);
         }
@@ -186,6 +185,3 @@ fn unsigned<S: Source>(source: &mut S, index: i32, bytes_max: u32) -> Result<u64
         reason: BAD_VARINT,
     })
 }
-// RENAME all place byte_index
-// RENAME all shape summary
-// RENAME all bad malformed

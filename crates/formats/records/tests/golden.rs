@@ -32,9 +32,11 @@ fn fill(builder: &mut BatchBuilder, count: usize) {
     for n in 0..count {
         let key = format!("key-{n}");
         let value = format!("value {n} ").repeat(1 + n % 20);
-        let of = format!("of {n}");
-        let headers: [(&[u8], Option<&[u8]>); 2] =
-            [(b"header-0", Some(of.as_bytes())), (b"header-1", None)];
+        let header_value = format!("of {n}");
+        let headers: [(&[u8], Option<&[u8]>); 2] = [
+            (b"header-0", Some(header_value.as_bytes())),
+            (b"header-1", None),
+        ];
         let time = TIME + (i64::try_from(n).expect("small") * 7919) % 1000 - 500;
         builder.append(
             Timestamp(time),
@@ -56,11 +58,11 @@ fn builder(compression: Compression) -> BatchBuilder {
 fn kafka_batches_decode_to_expected_records_for_every_codec() {
     for codec in Compression::ALL {
         for count in [1, 200] {
-            let theirs = single_batch(&golden(&format!("{}-{count}.bin", codec.name())));
+            let kafka_batch = single_batch(&golden(&format!("{}-{count}.bin", codec.name())));
             let mut ours = builder(codec);
             fill(&mut ours, count);
             let ours = single_batch(&ours.build());
-            let header = theirs.header();
+            let header = kafka_batch.header();
             assert_eq!(header.compression(), Ok(codec));
             assert_eq!(header.base_offset, Offset(42));
             assert_eq!(
@@ -74,14 +76,14 @@ fn kafka_batches_decode_to_expected_records_for_every_codec() {
                     .map(|record| record.expect("whole"))
                     .collect()
             };
-            assert_eq!(read(&theirs), read(&ours), "{} {count}", codec.name());
+            assert_eq!(read(&kafka_batch), read(&ours), "{} {count}", codec.name());
             assert_eq!(header.max_timestamp, ours.header().max_timestamp);
             if codec == Compression::None {
-                assert_eq!(theirs.bytes(), ours.bytes());
+                assert_eq!(kafka_batch.bytes(), ours.bytes());
             }
             let from_client = single_batch(
-                &theirs
-                    .with_header(theirs.placed(Offset(0), LeaderEpoch(-1)))
+                &kafka_batch
+                    .with_header(kafka_batch.header_for_append(Offset(0), LeaderEpoch(-1)))
                     .bytes()
                     .clone(),
             );
@@ -96,28 +98,28 @@ fn kafka_batches_decode_to_expected_records_for_every_codec() {
 
 #[test]
 fn log_append_time_batch_matches_kafka_byte_for_byte() {
-    let theirs = single_batch(&golden("append-time-4.bin"));
+    let kafka_batch = single_batch(&golden("append-time-4.bin"));
     assert_eq!(
-        theirs.header().timestamp_type(),
+        kafka_batch.header().timestamp_type(),
         TimestampType::LogAppendTime
     );
-    for record in theirs.records(1 << 20).expect("plain") {
+    for record in kafka_batch.records(1 << 20).expect("plain") {
         assert_eq!(record.expect("whole").timestamp, Timestamp(TIME + 9));
     }
-    let header = theirs.placed_at(
+    let header = kafka_batch.header_with_timestamp(
         Offset(42),
         LeaderEpoch(5),
         TimestampType::CreateTime,
         Timestamp(TIME),
     );
-    let created = single_batch(theirs.with_header(header).bytes());
-    let header = created.placed_at(
+    let created = single_batch(kafka_batch.with_header(header).bytes());
+    let header = created.header_with_timestamp(
         Offset(42),
         LeaderEpoch(5),
         TimestampType::LogAppendTime,
         Timestamp(TIME + 9),
     );
-    assert_eq!(created.with_header(header).bytes(), theirs.bytes());
+    assert_eq!(created.with_header(header).bytes(), kafka_batch.bytes());
     assert_eq!(created.header().timestamp_type(), TimestampType::CreateTime);
 }
 
@@ -129,9 +131,9 @@ fn transaction_markers_match_kafka_byte_for_byte() {
             committed,
             coordinator_epoch,
         };
-        let theirs = single_batch(&golden(name));
-        assert!(theirs.header().is_control() && theirs.header().is_transactional());
-        let record = theirs
+        let kafka_batch = single_batch(&golden(name));
+        assert!(kafka_batch.header().is_control() && kafka_batch.header().is_transactional());
+        let record = kafka_batch
             .records(1000)
             .expect("plain")
             .next()
@@ -146,9 +148,7 @@ fn transaction_markers_match_kafka_byte_for_byte() {
             ProducerEpoch(3),
         );
         let ours = single_batch(&ours);
-        let placed = ours.with_header(ours.placed(Offset(42), LeaderEpoch(5)));
-        assert_eq!(placed.bytes(), theirs.bytes(), "{name}");
+        let placed = ours.with_header(ours.header_for_append(Offset(42), LeaderEpoch(5)));
+        assert_eq!(placed.bytes(), kafka_batch.bytes(), "{name}");
     }
 }
-// RENAME all theirs kafka_batch
-// RENAME all of header_value

@@ -20,15 +20,13 @@ const TERMS: RetainOptions = RetainOptions {
 /// Key byte, value length, timestamp and preceding offset gap.
 type RecordSpec = (Option<u8>, Option<u16>, i64, i64);
 
-// RENAME local stamped timestamp_type
-// RENAME local drawn specs
-fn build(codec: Compression, stamped: TimestampType, drawn: &[RecordSpec]) -> Batch {
+fn build(codec: Compression, timestamp_type: TimestampType, specs: &[RecordSpec]) -> Batch {
     let mut builder = BatchBuilder::new(Offset(1000))
         .leader_epoch(LeaderEpoch(7))
         .producer(ProducerId(9), ProducerEpoch(2), i32::MAX - 3)
         .compression(codec)
-        .timestamp_type(stamped);
-    for (key, value, time, gap) in drawn {
+        .timestamp_type(timestamp_type);
+    for (key, value, time, gap) in specs {
         let offset = builder.next_offset() + *gap;
         let key = key.map(|key| [key; 3]);
         let value = value.map(|len| vec![b'v'; usize::from(len)]);
@@ -41,7 +39,7 @@ fn build(codec: Compression, stamped: TimestampType, drawn: &[RecordSpec]) -> Ba
             &headers[..usize::try_from(gap % 2).expect("small")],
         );
     }
-    Batch::first(&builder.build()).expect("whole")
+    Batch::parse_first(&builder.build()).expect("whole")
 }
 
 fn records_of(batch: &Batch) -> Vec<Record> {
@@ -90,7 +88,7 @@ proptest! {
             }
             Retained::Nothing => {
                 prop_assert!(expected.is_empty());
-                batch.emptied().expect("a header")
+                batch.without_records().expect("a header")
             }
             Retained::Rewritten(left) => left,
         };
@@ -123,30 +121,29 @@ proptest! {
         let mut bytes = batch.bytes().to_vec();
         let len = bytes.len();
         bytes[61 + (at - 61) % (len - 61)] = value;
-        let batch = Batch::first(&bytes.into()).expect("the length is right");
+        let batch = Batch::parse_first(&bytes.into()).expect("the length is right");
         let _ = batch.retain(&TERMS, |record| record.has_value);
         let _ = batch.for_each_key(INFLATED_MAX, |_| ControlFlow::Continue(()));
     }
 }
 
 #[test]
-// RENAME local terms options
 fn expiring_marker_gets_delete_horizon_only_once() {
     let marker = records::EndTransactionMarker {
         committed: false,
         coordinator_epoch: 3,
     };
     let bytes = marker.to_batch(Offset(5), Timestamp(77), ProducerId(1), ProducerEpoch(0));
-    let batch = Batch::first(&bytes).expect("whole");
-    let terms = RetainOptions {
+    let batch = Batch::parse_first(&bytes).expect("whole");
+    let options = RetainOptions {
         is_expiring: true,
         ..TERMS
     };
-    let Ok(Retained::Rewritten(expiring)) = batch.retain(&terms, |_| true) else {
+    let Ok(Retained::Rewritten(expiring)) = batch.retain(&options, |_| true) else {
         panic!("it gets a horizon");
     };
     assert_eq!(expiring.header().delete_horizon(), Some(HORIZON));
     assert!(expiring.header().is_control() && expiring.header().is_transactional());
     assert_eq!(records_of(&expiring), records_of(&batch));
-    assert_eq!(expiring.retain(&terms, |_| true), Ok(Retained::Whole));
+    assert_eq!(expiring.retain(&options, |_| true), Ok(Retained::Whole));
 }

@@ -105,14 +105,12 @@ fn invalid_header_fields_are_rejected() {
 }
 
 #[test]
-// RENAME local small compressed
-// RENAME local lying wrong_delta
 fn malformed_records_are_rejected_for_every_codec() {
     for codec in Compression::ALL {
         let plain = build(Compression::None, 3);
         // Bytes 2 and 3 of the first record are its timestamp delta and offset delta.
         let with_body = |body: Vec<u8>, count: i32| {
-            let small: Vec<u8> = match codec {
+            let compressed: Vec<u8> = match codec {
                 Compression::None => body,
                 _ => compress_body(codec, &body),
             };
@@ -120,7 +118,7 @@ fn malformed_records_are_rejected_for_every_codec() {
             bytes.truncate(HEADER_LEN);
             bytes[23..27].copy_from_slice(&(count - 1).to_be_bytes());
             bytes[57..61].copy_from_slice(&count.to_be_bytes());
-            bytes.extend(small);
+            bytes.extend(compressed);
             with_valid_length_and_crc(bytes)
         };
         let body = plain[HEADER_LEN..].to_vec();
@@ -129,10 +127,10 @@ fn malformed_records_are_rejected_for_every_codec() {
             "{}",
             codec.name()
         );
-        let mut lying = body.clone();
-        lying[3] = 4;
+        let mut wrong_delta = body.clone();
+        wrong_delta[3] = 4;
         assert_eq!(
-            validate(&with_body(lying, 3)),
+            validate(&with_body(wrong_delta, 3)),
             Err(BatchError::OffsetDeltaMismatch {
                 index: 0,
                 offset_delta: 2
@@ -238,10 +236,9 @@ fn compressed_record_above_topic_limit_is_rejected() {
     }
 }
 
-// RENAME local refused rejected
 fn rejected_indexes(error: &BatchError) -> Vec<i32> {
-    let refused = error.rejected_records().iter();
-    refused.map(|record| record.index).collect()
+    let rejected = error.rejected_records().iter();
+    rejected.map(|record| record.index).collect()
 }
 
 #[test]
@@ -271,7 +268,6 @@ fn error_lists_every_rejected_record() {
 }
 
 #[test]
-// RENAME local named reported
 fn number_of_reported_records_is_bounded_by_batch_size() {
     let mut builder = BatchBuilder::new(Offset(0)).compression(Compression::Zstd);
     for _ in 0..100_000 {
@@ -283,8 +279,8 @@ fn number_of_reported_records_is_bounded_by_batch_size() {
         ..AppendLimits::at(NOW)
     };
     let error = validate_with(&bytes, &compacted).expect_err("without keys");
-    let named = rejected_indexes(&error).len();
-    assert!((1000..1000 + bytes.len()).contains(&named), "{named}");
+    let reported = rejected_indexes(&error).len();
+    assert!((1000..1000 + bytes.len()).contains(&reported), "{reported}");
 }
 
 #[test]
@@ -306,7 +302,7 @@ fn lz4_with_linked_blocks_is_rejected_but_still_readable() {
     assert_eq!(error.kind(), BatchErrorKind::Invalid);
     assert!(error.to_string().contains("linked blocks"), "{error}");
     // Batches that an earlier version stored must remain readable.
-    let stored = Batch::first(&linked).expect("whole");
+    let stored = Batch::parse_first(&linked).expect("whole");
     assert_eq!(stored.records(1 << 20).expect("inflates").count(), 3);
 }
 
@@ -373,7 +369,6 @@ fn client_log_append_time_is_treated_as_create_time() {
 }
 
 #[test]
-// RENAME local believed trusted
 fn wrong_max_timestamp_is_corrected_by_record_validation() {
     let bytes = patched(&build(Compression::Zstd, 3), 35, &1_i64.to_be_bytes());
     assert_eq!(
@@ -384,29 +379,28 @@ fn wrong_max_timestamp_is_corrected_by_record_validation() {
         validation: Validation::HeaderOnly,
         ..AppendLimits::at(NOW)
     };
-    let believed = validate_with(&bytes, &limits).map(|validated| validated.max_timestamp);
-    assert_eq!(believed, Ok(Timestamp(1)));
+    let trusted = validate_with(&bytes, &limits).map(|validated| validated.max_timestamp);
+    assert_eq!(trusted, Ok(Timestamp(1)));
 }
 
 #[test]
 fn checksum_stays_valid_after_setting_timestamp() {
     for codec in Compression::ALL {
-        let batch = Batch::first(&build(codec, 50)).expect("whole");
+        let batch = Batch::parse_first(&build(codec, 50)).expect("whole");
         let (at, epoch) = (Offset(1000), LeaderEpoch(9));
-        let header = batch.placed_at(at, epoch, TimestampType::LogAppendTime, Timestamp(5));
+        let header =
+            batch.header_with_timestamp(at, epoch, TimestampType::LogAppendTime, Timestamp(5));
         let stamped = batch.with_header(header);
         stamped.verify_crc().expect("carried over");
         assert_eq!(stamped.header().next_offset(), Offset(1050));
         assert_eq!(
-            batch.placed_at(at, epoch, TimestampType::CreateTime, NOW),
-            batch.placed(at, epoch)
+            batch.header_with_timestamp(at, epoch, TimestampType::CreateTime, NOW),
+            batch.header_for_append(at, epoch)
         );
     }
 }
 
 #[test]
-// RENAME local cut length
-// RENAME local whole complete_batches
 fn buffer_is_split_into_batches() {
     let two = [build(Compression::None, 2), build(Compression::Gzip, 3)].concat();
     let counts = |batches: records::Batches| -> Vec<Option<i32>> {
@@ -415,13 +409,13 @@ fn buffer_is_split_into_batches() {
             .collect()
     };
     assert_eq!(counts(Batch::split(two.clone().into())), [Some(2), Some(3)]);
-    for cut in 1..two.len() {
-        let part: Bytes = two[..cut].to_vec().into();
-        let whole = usize::from(cut >= build(Compression::None, 2).len());
+    for length in 1..two.len() {
+        let part: Bytes = two[..length].to_vec().into();
+        let complete_batches = usize::from(length >= build(Compression::None, 2).len());
         assert_eq!(
             counts(Batch::split_lenient(part.clone())).len(),
-            whole,
-            "{cut}"
+            complete_batches,
+            "{length}"
         );
         assert!(Batch::split(part).filter_map(Result::err).count() <= 1);
     }
@@ -448,7 +442,7 @@ proptest! {
             builder.append(Timestamp(*time), key.as_deref().map(str::as_bytes),
                 value.as_deref().map(str::as_bytes), &header);
         }
-        let batch = Batch::first(&builder.build()).expect("whole");
+        let batch = Batch::parse_first(&builder.build()).expect("whole");
         prop_assert!(batch.verify_crc().is_ok());
         let read = batch.records(1 << 20).expect("valid compression");
         let read: Vec<_> = read.map(|record| record.expect("a valid record")).collect();
@@ -475,7 +469,7 @@ proptest! {
             bytes[21 + (at - 21) % (len - 21)] = value;
         }
         let bytes = with_valid_length_and_crc(bytes);
-        let batch = Batch::first(&bytes).expect("the length is right");
+        let batch = Batch::parse_first(&bytes).expect("the length is right");
         let limits = AppendLimits { timestamp_after_ms_max: i64::MAX, inflated_bytes_max: 1 << 20,
             ..AppendLimits::at(NOW) };
         let valid = batch.validate_for_append(&limits).is_ok();

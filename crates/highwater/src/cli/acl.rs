@@ -30,18 +30,18 @@ pub(crate) fn run(
             resource,
         } => list(principal.as_deref(), resource.as_ref(), cluster, output),
         AclCommand::Add(arguments) => {
-            let entries = entries(arguments)?;
+            let entries = build_acl_entries(arguments)?;
             cluster.create_acls(&entries)?;
-            let reported = entries.iter().map(describe_acl).collect::<Vec<_>>();
-            let text = format!("added: {}", reported.join("; "));
-            output.print_result(&text, &json!({"added": reported}))
+            let descriptions = entries.iter().map(describe_acl).collect::<Vec<_>>();
+            let text = format!("added: {}", descriptions.join("; "));
+            output.print_result(&text, &json!({"added": descriptions}))
         }
         AclCommand::Remove(arguments) => {
-            let entries = entries(arguments)?;
+            let entries = build_acl_entries(arguments)?;
             match cluster.delete_acls(&entries)? {
                 0 => {
-                    let reported = entries.iter().map(describe_acl).collect::<Vec<_>>();
-                    let reason = format!("there is no such ACL: {}", reported.join("; "));
+                    let descriptions = entries.iter().map(describe_acl).collect::<Vec<_>>();
+                    let reason = format!("there is no such ACL: {}", descriptions.join("; "));
                     Err(Failure::new(super::failure::REJECTED, reason, ""))
                 }
                 count => {
@@ -67,8 +67,7 @@ pub(crate) fn run(
 }
 
 /// Normalizes a principal. A bare name such as `alice` becomes `User:alice`.
-// RENAME principal normalize_principal
-fn principal(text: &str) -> String {
+fn normalize_principal(text: &str) -> String {
     match text.parse::<Principal>() {
         Ok(principal) => principal.to_string(),
         Err(_) => Principal::user(text).to_string(),
@@ -96,28 +95,26 @@ fn operations_and_resource(words: &[AclWord]) -> Result<(Vec<Operation>, &Resour
 
 /// Returns the operations and resources that the arguments name, with `--producer` and `--consumer`
 /// expanded as in `kafka-acls`.
-// RENAME local named explicit_operations
-// RENAME actions expand_actions
-fn actions(arguments: &AclArguments) -> Result<Vec<(Operation, Resource<'_>)>, Failure> {
+fn expand_actions(arguments: &AclArguments) -> Result<Vec<(Operation, Resource<'_>)>, Failure> {
     use Operation::{Create, Describe, Read, Write};
 
     let (
-        named,
+        explicit_operations,
         ResourceName {
             resource_type,
             name,
         },
     ) = operations_and_resource(&arguments.words)?;
     let operations: &[Operation] = match (arguments.producer, arguments.consumer) {
-        (false, false) if named.is_empty() => {
+        (false, false) if explicit_operations.is_empty() => {
             return Err(Failure::usage(
                 "specify operations such as read,write before the resource, or use --producer or \
                  --consumer"
                     .to_owned(),
             ));
         }
-        (false, false) => &named,
-        _ if !named.is_empty() => {
+        (false, false) => &explicit_operations,
+        _ if !explicit_operations.is_empty() => {
             return Err(Failure::usage(
                 "--producer and --consumer cannot be combined with operations".to_owned(),
             ));
@@ -159,8 +156,7 @@ fn actions(arguments: &AclArguments) -> Result<Vec<(Operation, Resource<'_>)>, F
     Ok(actions)
 }
 
-// RENAME entries build_acl_entries
-fn entries(arguments: &AclArguments) -> Result<Vec<AccessControlEntryRecord>, Failure> {
+fn build_acl_entries(arguments: &AclArguments) -> Result<Vec<AccessControlEntryRecord>, Failure> {
     let pattern = match arguments.prefixed {
         true => PatternType::Prefixed,
         false => PatternType::Literal,
@@ -169,13 +165,13 @@ fn entries(arguments: &AclArguments) -> Result<Vec<AccessControlEntryRecord>, Fa
         true => Permission::Deny,
         false => Permission::Allow,
     };
-    let entries = actions(arguments)?
+    let entries = expand_actions(arguments)?
         .into_iter()
         .map(|(operation, resource)| AccessControlEntryRecord {
             resource_type: resource.resource_type.number(),
             resource_name: resource.name.into(),
             pattern_type: pattern.number(),
-            principal: principal(&arguments.principal).into(),
+            principal: normalize_principal(&arguments.principal).into(),
             host: (&arguments.host).into(),
             operation: operation.number(),
             permission_type: permission.number(),
@@ -185,14 +181,12 @@ fn entries(arguments: &AclArguments) -> Result<Vec<AccessControlEntryRecord>, Fa
 }
 
 /// Formats an ACL as a row of `acl list`.
-// RENAME local named format_name
-// RENAME columns format_columns
-fn columns(entry: &AccessControlEntryRecord) -> [String; 5] {
+fn format_columns(entry: &AccessControlEntryRecord) -> [String; 5] {
     let number = |number: i8| format!("unknown ({number})");
-    let named =
+    let format_name =
         |name: Option<&'static str>, code: i8| name.map_or_else(|| number(code), to_kebab_case);
     let kind = ResourceType::from_number(entry.resource_type);
-    let kind = named(kind.map(ResourceType::name), entry.resource_type);
+    let kind = format_name(kind.map(ResourceType::name), entry.resource_type);
     let is_prefixed = entry.pattern_type == PatternType::Prefixed.number();
     let resource = match kind.as_str() {
         "cluster" => kind,
@@ -203,61 +197,60 @@ fn columns(entry: &AccessControlEntryRecord) -> [String; 5] {
     let operation = Operation::from_number(entry.operation);
     [
         entry.principal.to_string(),
-        named(permission.map(Permission::name), entry.permission_type),
-        named(operation.map(Operation::name), entry.operation),
+        format_name(permission.map(Permission::name), entry.permission_type),
+        format_name(operation.map(Operation::name), entry.operation),
         resource,
         entry.host.to_string(),
     ]
 }
 
 fn describe_acl(entry: &AccessControlEntryRecord) -> String {
-    let [principal, permission, operation, resource, host] = columns(entry);
+    let [principal, permission, operation, resource, host] = format_columns(entry);
     match host.as_str() {
         "*" => format!("{permission} {principal} {operation} {resource}"),
         _ => format!("{permission} {principal} {operation} {resource} from {host}"),
     }
 }
 
-// RENAME local named principal_filter
 fn list(
-    named: Option<&str>,
+    principal_filter: Option<&str>,
     resource: Option<&ResourceName>,
     cluster: &mut Cluster,
     output: &Output,
 ) -> Result<(), Failure> {
-    let named = named.map(principal);
-    let concerns = |entry: &AccessControlEntryRecord| {
-        let is_named = named.as_deref().is_none_or(|it| *it == *entry.principal);
-        is_named && resource.is_none_or(|resource| applies_to(entry, resource))
+    let principal_filter = principal_filter.map(normalize_principal);
+    let matches_filter = |entry: &AccessControlEntryRecord| {
+        let name_matches = principal_filter
+            .as_deref()
+            .is_none_or(|it| *it == *entry.principal);
+        name_matches && resource.is_none_or(|resource| applies_to(entry, resource))
     };
     let entries = cluster.acls()?;
     let mut rows: Vec<_> = entries
         .iter()
-        .filter(|it| concerns(it))
-        .map(columns)
+        .filter(|it| matches_filter(it))
+        .map(format_columns)
         .collect();
     rows.sort();
     let rows = rows.into_iter().map(|row| row.map(Value::from).to_vec());
-    output.listing(
+    output.print_rows(
         &["principal", "permission", "operation", "resource", "host"],
         rows.collect(),
     )
 }
 
 fn applies_to(entry: &AccessControlEntryRecord, resource: &ResourceName) -> bool {
-    let own = &*entry.resource_name;
-    let is_named = match PatternType::from_number(entry.pattern_type) {
-        Some(PatternType::Prefixed) => resource.name.starts_with(own),
-        _ => own == "*" || own == resource.name,
+    let acl_name = &*entry.resource_name;
+    let name_matches = match PatternType::from_number(entry.pattern_type) {
+        Some(PatternType::Prefixed) => resource.name.starts_with(acl_name),
+        _ => acl_name == "*" || acl_name == resource.name,
     };
-    is_named && entry.resource_type == resource.resource_type.number()
+    name_matches && entry.resource_type == resource.resource_type.number()
 }
 
 /// Runs the broker's authorizer locally, with the cluster's ACLs and one broker's settings.
-// RENAME local text principal_text
-// RENAME local word verdict
 fn explain(
-    text: &str,
+    principal_text: &str,
     host: Option<&str>,
     operation: Operation,
     resource: &ResourceName,
@@ -279,25 +272,29 @@ fn explain(
         super_users,
         allow_everyone,
     } = authorizer_settings(cluster)?;
-    let principal: Principal = principal(text)
+    let principal: Principal = normalize_principal(principal_text)
         .parse()
-        .map_err(|_| Failure::usage(format!("{text} is not a principal")))?;
+        .map_err(|_| Failure::usage(format!("{principal_text} is not a principal")))?;
     let client = Client {
         principal: Arc::new(principal),
         host: host.unwrap_or(ANY_ADDRESS).into(),
     };
-    let asked = Resource {
+    let requested_resource = Resource {
         resource_type: resource.resource_type,
         name: &resource.name,
     };
     let access = &image.security_and_quotas().access_control;
-    let decision =
-        Authorizer::new(&super_users, allow_everyone).decide(access, &client, operation, asked);
+    let decision = Authorizer::new(&super_users, allow_everyone).decide(
+        access,
+        &client,
+        operation,
+        requested_resource,
+    );
     let rule = match decision.rule {
         Rule::Entry(entry) => describe_acl(entry),
         rule => rule.to_string(),
     };
-    let word = match decision.is_allowed {
+    let verdict = match decision.is_allowed {
         true => "allowed",
         false => "denied",
     };
@@ -309,7 +306,7 @@ fn explain(
         "allowed": decision.is_allowed,
         "rule": rule,
     });
-    output.print_result(&format!("{word}: {rule}"), &value)
+    output.print_result(&format!("{verdict}: {rule}"), &value)
 }
 
 struct AuthorizerSettings {
@@ -344,17 +341,16 @@ mod tests {
     use super::*;
 
     #[derive(Parser)]
-    // RENAME Add AddCommand
-    struct Add {
+    struct AddCommand {
         #[command(flatten)]
         arguments: AclArguments,
     }
 
     /// Returns the ACLs that `acl add` creates, or `None` if it rejects the arguments.
-    // RENAME added added_acls
-    fn added(words: &str) -> Option<String> {
-        let parsed = Add::try_parse_from(["add"].into_iter().chain(words.split(' '))).ok()?;
-        let entries = entries(&parsed.arguments).ok()?;
+    fn added_acls(words: &str) -> Option<String> {
+        let parsed =
+            AddCommand::try_parse_from(["add"].into_iter().chain(words.split(' '))).ok()?;
+        let entries = build_acl_entries(&parsed.arguments).ok()?;
         let text: Vec<String> = entries.iter().map(describe_acl).collect();
         Some(text.join(", ").replace("allow User:alice ", ""))
     }
@@ -380,7 +376,7 @@ mod tests {
                 "read topic:t, write topic:t, describe topic:t, create topic:t, read group:g",
             ),
         ] {
-            assert_eq!(added(words).as_deref(), Some(expected), "{words}");
+            assert_eq!(added_acls(words).as_deref(), Some(expected), "{words}");
         }
     }
 
@@ -393,7 +389,7 @@ mod tests {
             "alice --host * read,write topic:t",
         ] {
             assert_eq!(
-                added(words).as_deref(),
+                added_acls(words).as_deref(),
                 Some("read topic:t, write topic:t"),
                 "{words}"
             );
@@ -415,12 +411,7 @@ mod tests {
             "alice --producer topic:t --group g",
             "alice --consumer topic:t --group g --transactional-id x",
         ] {
-            assert_eq!(added(words), None, "{words}");
+            assert_eq!(added_acls(words), None, "{words}");
         }
     }
 }
-// RENAME all reported descriptions
-// RENAME all own acl_name
-// RENAME all asked requested_resource
-// RENAME all concerns matches_filter
-// RENAME all is_named name_matches

@@ -146,7 +146,7 @@ pub(crate) struct ServerCommand {
     #[arg(long, hide = true, value_name = "PROCESS")]
     pub(crate) stop_with_parent: Option<u32>,
     /// Override a setting of the file. May be repeated.
-    #[arg(long = "override", value_name = "KEY=VALUE", value_parser = key_value)]
+    #[arg(long = "override", value_name = "KEY=VALUE", value_parser = parse_key_value)]
     pub(crate) overrides: Vec<(String, String)>,
 }
 
@@ -178,7 +178,7 @@ pub(crate) struct DevCommand {
     #[arg(long)]
     pub(crate) port: Option<u16>,
     /// Override a setting on all brokers. May be repeated.
-    #[arg(long = "override", value_name = "KEY=VALUE", value_parser = key_value)]
+    #[arg(long = "override", value_name = "KEY=VALUE", value_parser = parse_key_value)]
     pub(crate) overrides: Vec<(String, String)>,
 }
 
@@ -208,7 +208,7 @@ pub(crate) enum TopicCommand {
         #[arg(short, long, value_parser = clap::value_parser!(i16).range(1..))]
         replication_factor: Option<i16>,
         /// Topic setting. May be repeated.
-        #[arg(short, long = "config", value_name = "KEY=VALUE", value_parser = key_value)]
+        #[arg(short, long = "config", value_name = "KEY=VALUE", value_parser = parse_key_value)]
         configs: Vec<(String, String)>,
         /// Do not fail if the topic already exists.
         #[arg(long)]
@@ -252,7 +252,7 @@ pub(crate) enum TopicCommand {
         /// Topic name.
         name: String,
         /// Change a setting. May be repeated.
-        #[arg(long, value_name = "KEY=VALUE", value_parser = key_value)]
+        #[arg(long, value_name = "KEY=VALUE", value_parser = parse_key_value)]
         set: Vec<(String, String)>,
         /// Remove an override, so that the inherited value applies. May be repeated.
         #[arg(long, value_name = "KEY")]
@@ -416,7 +416,7 @@ pub(crate) enum ConfigCommand {
         /// Properties file, in the format of Kafka's server.properties.
         file: PathBuf,
         /// Override a setting of the file. May be repeated.
-        #[arg(long = "override", value_name = "KEY=VALUE", value_parser = key_value)]
+        #[arg(long = "override", value_name = "KEY=VALUE", value_parser = parse_key_value)]
         overrides: Vec<(String, String)>,
     },
     /// Show the settings of a topic or broker.
@@ -471,8 +471,7 @@ pub(crate) enum DocsCommand {
     },
 }
 
-// RENAME key_value parse_key_value
-fn key_value(text: &str) -> Result<(String, String), String> {
+fn parse_key_value(text: &str) -> Result<(String, String), String> {
     match text.split_once('=') {
         Some((key, value)) if !key.trim().is_empty() => {
             Ok((key.trim().to_owned(), value.to_owned()))

@@ -21,15 +21,14 @@ fn config_without_id(properties: &Properties) -> Option<BrokerConfig> {
     if !is_missing || text("zookeeper.connect").is_empty() {
         return None;
     }
-    let mut complete = properties.clone();
-    complete.set("node.id", "0");
-    let config = BrokerConfig::from_properties(&complete, &wiring::host_name());
+    let mut with_placeholder = properties.clone();
+    with_placeholder.set("node.id", "0");
+    let config = BrokerConfig::from_properties(&with_placeholder, &wiring::host_name());
     config.ok().map(|(config, _)| config)
 }
 
 /// Sets `node.id` to the ID stored in the log directories, if the file has none.
-// RENAME add_stored apply_stored_id
-pub(super) fn add_stored(properties: &mut Properties) {
+pub(super) fn apply_stored_id(properties: &mut Properties) {
     if let Some(id) = config_without_id(properties)
         .as_ref()
         .and_then(wiring::stored_node_id)
@@ -41,7 +40,7 @@ pub(super) fn add_stored(properties: &mut Properties) {
 /// Returns whether ZooKeeper would generate the ID. If so, sets `node.id` to a placeholder that no
 /// real broker gets.
 pub(super) fn add_placeholder(properties: &mut Properties) -> bool {
-    add_stored(properties);
+    apply_stored_id(properties);
     let config = config_without_id(properties).and_then(|config| config.zookeeper);
     let is_generated = config.is_some_and(|zookeeper| zookeeper.generates_ids);
     if is_generated {
@@ -51,9 +50,8 @@ pub(super) fn add_placeholder(properties: &mut Properties) -> bool {
 }
 
 /// Generates an ID in ZooKeeper if neither the file nor the log directories have one.
-// RENAME generate generate_if_missing
-pub(super) fn generate(properties: &mut Properties) -> Result<(), Failure> {
-    add_stored(properties);
+pub(super) fn generate_if_missing(properties: &mut Properties) -> Result<(), Failure> {
+    apply_stored_id(properties);
     let Some(config) = config_without_id(properties) else {
         return Ok(());
     };
@@ -89,10 +87,10 @@ mod tests {
         let path = dir.path().display();
         let content = "version=0\nbroker.id=1003\ncluster.id=abc\n";
         std::fs::write(dir.path().join("meta.properties"), content).expect("written");
-        let id = |more: &str| {
-            let text = format!("log.dirs={path}\n{more}");
+        let id = |extra_settings: &str| {
+            let text = format!("log.dirs={path}\n{extra_settings}");
             let mut properties = Properties::parse(&text).expect("properties");
-            add_stored(&mut properties);
+            apply_stored_id(&mut properties);
             properties.get("node.id").map(str::to_owned)
         };
         assert_eq!(id("zookeeper.connect=zk\n").as_deref(), Some("1003"));
@@ -105,5 +103,3 @@ mod tests {
         assert_eq!(id("broker.id=-1\n"), None);
     }
 }
-// RENAME all more extra_settings
-// RENAME all complete with_placeholder

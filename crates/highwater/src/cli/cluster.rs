@@ -49,22 +49,22 @@ fn unregister(broker: i32, cluster: &mut Cluster, output: &Output) -> Result<(),
 fn unregister_error(
     broker: i32,
     topics: &[TopicState],
-    members: &[RegisteredBroker],
+    brokers: &[RegisteredBroker],
 ) -> Option<Failure> {
     let rejected = |reason, remedy| Failure::new(failure::REJECTED, reason, remedy);
     let partitions = topics.iter().flat_map(|topic| &topic.partitions);
-    let kept = partitions.filter(|partition| partition.replicas.contains(&broker));
-    let kept = kept.count();
+    let replica_count = partitions.filter(|partition| partition.replicas.contains(&broker));
+    let replica_count = replica_count.count();
     let is_running = |member: &RegisteredBroker| member.broker.id == broker && !member.fenced;
-    if kept > 0 {
-        let kept = humanize::count(kept, "partition");
-        let reason = format!("broker {broker} has replicas of {kept}");
+    if replica_count > 0 {
+        let replica_count = humanize::count(replica_count, "partition");
+        let reason = format!("broker {broker} has replicas of {replica_count}");
         return Some(rejected(
             reason,
             "Move them to other brokers first: `highwater topic reassign TOPIC --brokers IDS`.",
         ));
     }
-    let is_running = members.iter().any(is_running);
+    let is_running = brokers.iter().any(is_running);
     is_running.then(|| rejected(format!("broker {broker} is running"), "Stop it first."))
 }
 
@@ -96,8 +96,7 @@ mod tests {
         ]
     }
 
-    // RENAME member registered_broker
-    pub(super) fn member(id: i32, fenced: bool) -> RegisteredBroker {
+    pub(super) fn registered_broker(id: i32, fenced: bool) -> RegisteredBroker {
         RegisteredBroker {
             broker: Broker {
                 id,
@@ -111,9 +110,13 @@ mod tests {
 
     #[test]
     fn only_stopped_broker_without_replicas_can_be_unregistered() {
-        let members = [member(3, true), member(4, false), member(5, true)];
+        let brokers = [
+            registered_broker(3, true),
+            registered_broker(4, false),
+            registered_broker(5, true),
+        ];
         let reason = |broker| {
-            unregister_error(broker, &topics(), &members).map(|failure| failure.to_string())
+            unregister_error(broker, &topics(), &brokers).map(|failure| failure.to_string())
         };
         assert_eq!(
             reason(3).as_deref(),
@@ -123,5 +126,3 @@ mod tests {
         assert_eq!(reason(5), None);
     }
 }
-// RENAME all kept replica_count
-// RENAME all members brokers

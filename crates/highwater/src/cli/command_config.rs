@@ -11,7 +11,7 @@ use tls::{ClientTls, EnabledProtocols, client_config};
 
 use super::Failure;
 use super::failure::USAGE;
-use super::server::Machine;
+use super::server::OsHostEnvironment;
 
 /// An error message, which is printed after the file name.
 type ErrorMessage = String;
@@ -28,7 +28,7 @@ pub(super) fn read(path: &Path) -> Result<Security, Failure> {
     let parsed = read.and_then(|text| Properties::parse(&text).map_err(|error| error.to_string()));
     parsed
         .and_then(|properties| resolve(&properties))
-        .and_then(|properties| security(&properties))
+        .and_then(|properties| parse_security(&properties))
         .map_err(|reason| {
             Failure::new(
                 USAGE,
@@ -40,7 +40,7 @@ pub(super) fn read(path: &Path) -> Result<Security, Failure> {
 }
 
 fn resolve(properties: &Properties) -> Result<Properties, ErrorMessage> {
-    settings::resolve_client(properties, &Machine).map_err(|errors| {
+    settings::resolve_client(properties, &OsHostEnvironment).map_err(|errors| {
         let errors: Vec<String> = errors.iter().map(ToString::to_string).collect();
         errors.join("\n       ")
     })
@@ -51,8 +51,7 @@ fn non_empty<'a>(properties: &'a Properties, key: &str) -> Option<&'a str> {
     text.filter(|text| !text.is_empty())
 }
 
-// RENAME security parse_security
-fn security(properties: &Properties) -> Result<Security, ErrorMessage> {
+fn parse_security(properties: &Properties) -> Result<Security, ErrorMessage> {
     let name = non_empty(properties, "security.protocol").unwrap_or("PLAINTEXT");
     let protocol = SecurityProtocol::parse(name).ok_or_else(|| {
         format!(
@@ -62,19 +61,20 @@ fn security(properties: &Properties) -> Result<Security, ErrorMessage> {
     })?;
     let (has_tls, has_sasl) = (protocol.has_tls(), protocol.has_sasl());
     Ok(Security {
-        encryption: has_tls.then(|| encryption(properties)).transpose()?,
-        login: has_sasl.then(|| credentials(properties)).transpose()?,
+        encryption: has_tls.then(|| build_tls_config(properties)).transpose()?,
+        login: has_sasl
+            .then(|| parse_credentials(properties))
+            .transpose()?,
     })
 }
 
-// RENAME credentials parse_credentials
-fn credentials(properties: &Properties) -> Result<Credentials, ErrorMessage> {
+fn parse_credentials(properties: &Properties) -> Result<Credentials, ErrorMessage> {
     let name = non_empty(properties, "sasl.mechanism").unwrap_or("GSSAPI");
     let mechanism = Mechanism::from_name(name)
         .filter(|it| Mechanism::WITH_PASSWORD.contains(it))
         .ok_or_else(|| {
-            let known = Mechanism::WITH_PASSWORD.map(Mechanism::name).join(", ");
-            format!("sasl.mechanism={name} is not supported. Use {known}")
+            let supported = Mechanism::WITH_PASSWORD.map(Mechanism::name).join(", ");
+            format!("sasl.mechanism={name} is not supported. Use {supported}")
         })?;
     LoginModule::check_allowed(mechanism, |key| properties.get(key))?;
     let text = non_empty(properties, "sasl.jaas.config").ok_or(
@@ -91,8 +91,8 @@ fn credentials(properties: &Properties) -> Result<Credentials, ErrorMessage> {
         ));
     }
     let option = |key: &str| {
-        let found = module.option(key).cloned();
-        found.ok_or_else(|| format!("sasl.jaas.config has no {key}"))
+        let value = module.option(key).cloned();
+        value.ok_or_else(|| format!("sasl.jaas.config has no {key}"))
     };
     let is_token = module.option("tokenauth");
     Ok(Credentials {
@@ -103,39 +103,38 @@ fn credentials(properties: &Properties) -> Result<Credentials, ErrorMessage> {
     })
 }
 
-// RENAME encryption build_tls_config
-fn encryption(properties: &Properties) -> Result<Arc<ClientConfig>, ErrorMessage> {
-    let set = |key: &str| non_empty(properties, key);
+fn build_tls_config(properties: &Properties) -> Result<Arc<ClientConfig>, ErrorMessage> {
+    let setting = |key: &str| non_empty(properties, key);
     let file = |key: &str| {
-        let path = set(key)?;
+        let path = setting(key)?;
         let read = std::fs::read(path);
         Some(read.map_err(|error| format!("{key}={path} cannot be read: {error}")))
     };
     let trusted = match (
-        set("ssl.truststore.certificates"),
+        setting("ssl.truststore.certificates"),
         file("ssl.truststore.location"),
     ) {
         (Some(text), _) => tls::trusted(text.as_bytes(), None)
             .map_err(|reason| format!("ssl.truststore.certificates cannot be used: {reason}"))?,
-        (None, Some(bytes)) => tls::trusted(&bytes?, set("ssl.truststore.password"))
+        (None, Some(bytes)) => tls::trusted(&bytes?, setting("ssl.truststore.password"))
             .map_err(|reason| format!("ssl.truststore.location cannot be used: {reason}"))?,
         (None, None) => crate::trust::system_certificates()?,
     };
-    let key_password = set("ssl.key.password");
-    let texts = set("ssl.keystore.key").zip(set("ssl.keystore.certificate.chain"));
-    let identity = match (texts, file("ssl.keystore.location")) {
+    let key_password = setting("ssl.key.password");
+    let pem_texts = setting("ssl.keystore.key").zip(setting("ssl.keystore.certificate.chain"));
+    let identity = match (pem_texts, file("ssl.keystore.location")) {
         (Some((key, chain)), _) => Some(
             tls::identity_from_pem(key, chain, key_password)
                 .map_err(|reason| format!("ssl.keystore.key cannot be used: {reason}"))?,
         ),
         (None, Some(bytes)) => Some(
-            tls::identity(&bytes?, set("ssl.keystore.password"), key_password)
+            tls::identity(&bytes?, setting("ssl.keystore.password"), key_password)
                 .map_err(|reason| format!("ssl.keystore.location cannot be used: {reason}"))?,
         ),
         (None, None) => None,
     };
-    let lists = set("highwater.ssl.crl.location").map(Path::new);
-    let lists = lists.map(crate::trust::revocation_lists);
+    let lists = setting("highwater.ssl.crl.location").map(Path::new);
+    let lists = lists.map(crate::trust::read_revocation_lists);
     // An empty value disables hostname verification, whereas an unset one enables it.
     let algorithm = properties.get("ssl.endpoint.identification.algorithm");
     client_config(ClientTls {
@@ -146,7 +145,3 @@ fn encryption(properties: &Properties) -> Result<Arc<ClientConfig>, ErrorMessage
         offered: EnabledProtocols::default(),
     })
 }
-// RENAME all known supported
-// RENAME all found value
-// RENAME all set setting
-// RENAME all texts pem_texts

@@ -25,7 +25,7 @@ pub(crate) fn run(
             if !rest.is_empty() {
                 return Err(Failure::usage(format!("unexpected {}", rest.join(" "))));
             }
-            let detail = Detail {
+            let detail = DescribeOptions {
                 defaults: *all,
                 documentation: *explain,
             };
@@ -75,8 +75,7 @@ fn parse_resource(words: &[String]) -> Result<(Resource, &[String]), Failure> {
 
 /// The optional parts of `config describe` output.
 #[derive(Clone, Copy)]
-// RENAME Detail DescribeOptions
-pub(crate) struct Detail {
+pub(crate) struct DescribeOptions {
     /// Whether to include the settings that have their default value.
     pub(crate) defaults: bool,
     pub(crate) documentation: bool,
@@ -84,7 +83,7 @@ pub(crate) struct Detail {
 
 pub(crate) fn describe(
     resource: &Resource,
-    detail: Detail,
+    detail: DescribeOptions,
     cluster: &mut Cluster,
     output: &Output,
 ) -> Result<(), Failure> {
@@ -99,7 +98,7 @@ pub(crate) fn describe(
     let mut notes = Vec::new();
     let mut rows = Vec::new();
     for entry in entries {
-        if let Some(note) = note(&entry) {
+        if let Some(note) = ignored_setting_note(&entry) {
             notes.push(format!(
                 "note: {}={}: {note}\n",
                 entry.name,
@@ -118,27 +117,26 @@ pub(crate) fn describe(
         rows.push(row);
     }
     if output.is_json() {
-        let settings = output::objects(&columns, rows);
+        let settings = output::rows_to_objects(&columns, rows);
         let notes: Vec<&str> = notes.iter().map(|note| note.trim()).collect();
-        return output.object(&json!({"settings": settings, "notes": notes}));
+        return output.print_json(&json!({"settings": settings, "notes": notes}));
     }
-    let mut text = output::table(&columns, &rows);
+    let mut text = output::format_table(&columns, &rows);
     text.push_str(&notes.concat());
     if hidden > 0 {
         text.push_str(&format!(
             "{hidden} more settings have their default value; --all shows them\n"
         ));
     }
-    output::text(&text)
+    output::print_text(&text)
 }
 
 /// Returns the reason why a config value is ignored, if it is. Applies only to Highwater brokers,
 /// which are recognized by the config's documentation text.
-// RENAME note ignored_setting_note
-fn note(entry: &ConfigEntry) -> Option<&'static str> {
-    let ours = settings::topic_setting(&entry.name)
+fn ignored_setting_note(entry: &ConfigEntry) -> Option<&'static str> {
+    let is_highwater = settings::topic_setting(&entry.name)
         .is_some_and(|setting| entry.documentation.as_deref() == Some(setting.doc));
-    if ours {
+    if is_highwater {
         settings::ignored_reason(&entry.name, entry.value.as_deref()?)
     } else {
         None
@@ -162,11 +160,11 @@ pub(crate) fn change(
 ) -> Result<(), Failure> {
     cluster.alter_configs(resource, changes, mode)?;
     let dry_run = mode == ChangeMode::ValidateOnly;
-    let reported = |change: &ConfigChange| match change {
+    let descriptions = |change: &ConfigChange| match change {
         ConfigChange::Set(key, value) => format!("{key}={value}"),
         ConfigChange::Delete(key) => format!("{key} deleted"),
     };
-    let reported: Vec<String> = changes.iter().map(reported).collect();
+    let descriptions: Vec<String> = changes.iter().map(descriptions).collect();
     let unknown = changes
         .iter()
         .filter_map(|change| match (resource, change) {
@@ -183,14 +181,14 @@ pub(crate) fn change(
             unknown.join(", ")
         ),
     };
-    let how = if dry_run {
+    let verb = if dry_run {
         "would be changed"
     } else {
         "changed"
     };
-    let value = json!({"changed": reported, "dry_run": dry_run});
-    output.print_result(&format!("{how}: {}{note}", reported.join(", ")), &value)
+    let value = json!({"changed": descriptions, "dry_run": dry_run});
+    output.print_result(
+        &format!("{verb}: {}{note}", descriptions.join(", ")),
+        &value,
+    )
 }
-// RENAME all reported descriptions
-// RENAME all ours is_highwater
-// RENAME all how verb

@@ -42,7 +42,7 @@ pub(crate) fn run(
         (None, true) => OffsetSpec::Earliest,
         (None, false) => OffsetSpec::Latest,
     };
-    let mut reading = Consumer {
+    let mut consumer = Consumer {
         command,
         start,
         printer: Printer::new(
@@ -59,12 +59,12 @@ pub(crate) fn run(
         last_success: Instant::now(),
     };
     let outcome = match &command.group {
-        Some(group) => reading.run_in_group(cluster, group),
-        None => reading.run_standalone(cluster),
+        Some(group) => consumer.run_in_group(cluster, group),
+        None => consumer.run_standalone(cluster),
     };
-    reading
+    consumer
         .progress
-        .finish(reading.printer.records, reading.printer.bytes);
+        .finish(consumer.printer.records, consumer.printer.bytes);
     outcome
 }
 
@@ -88,8 +88,8 @@ impl Consumer<'_> {
         let count = cluster.find_topic(&self.command.topic)?;
         let all: Vec<i32> = (0..).take(count).collect();
         let partitions = select_partitions(&self.command.topic, &all, &self.command.partition)?;
-        let from = cluster.offsets(&self.command.topic, &partitions, self.start)?;
-        let mut fetcher = Fetcher::new(&self.command.topic, from, self.reset_position());
+        let start_offsets = cluster.offsets(&self.command.topic, &partitions, self.start)?;
+        let mut fetcher = Fetcher::new(&self.command.topic, start_offsets, self.reset_position());
         let mut printed = fetcher.positions();
         while !self.is_finished(&fetcher) {
             self.poll(cluster, &mut fetcher, &mut printed)?;
@@ -97,13 +97,12 @@ impl Consumer<'_> {
         Ok(())
     }
 
-    // RENAME local committed last_commit
     fn run_in_group(&mut self, cluster: &mut Cluster, group: &str) -> Result<(), Failure> {
         cluster.find_topic(&self.command.topic)?;
         let mut membership = Membership::join(cluster, group, &self.command.topic)?;
         let mut fetcher = self.resume(cluster, group, &membership)?;
         let mut printed = fetcher.positions();
-        let mut committed = Instant::now();
+        let mut last_commit = Instant::now();
         let outcome = loop {
             if self.is_finished(&fetcher) {
                 break Ok(());
@@ -112,8 +111,8 @@ impl Consumer<'_> {
                 break Err(failure);
             }
             let mut is_member = membership.heartbeat(cluster)?;
-            if is_member && committed.elapsed() >= COMMIT_INTERVAL {
-                committed = Instant::now();
+            if is_member && last_commit.elapsed() >= COMMIT_INTERVAL {
+                last_commit = Instant::now();
                 is_member = membership.commit(cluster, &printed)?;
             }
             if !is_member {
@@ -147,18 +146,18 @@ impl Consumer<'_> {
             .remove(topic)
             .unwrap_or_default();
         committed.retain(|partition, _| membership.assigned().contains(partition));
-        let mut from = committed;
-        let fresh: Vec<i32> = membership
+        let mut start_offsets = committed;
+        let uncommitted: Vec<i32> = membership
             .assigned()
             .iter()
             .copied()
-            .filter(|index| !from.contains_key(index))
+            .filter(|index| !start_offsets.contains_key(index))
             .collect();
-        if !fresh.is_empty() {
+        if !uncommitted.is_empty() {
             cluster.refresh(topic)?;
-            from.extend(cluster.offsets(topic, &fresh, self.start)?);
+            start_offsets.extend(cluster.offsets(topic, &uncommitted, self.start)?);
         }
-        Ok(Fetcher::new(topic, from, self.reset_position()))
+        Ok(Fetcher::new(topic, start_offsets, self.reset_position()))
     }
 
     /// Returns where to continue after an out-of-range error. This is never an absolute offset,
@@ -195,8 +194,8 @@ impl Consumer<'_> {
             thread::sleep(POLL_TIMEOUT);
             return Ok(());
         }
-        let wait = self.command.timeout.map_or(POLL_TIMEOUT, |most| {
-            POLL_TIMEOUT.min(Duration::from_secs_f64(most))
+        let wait = self.command.timeout.map_or(POLL_TIMEOUT, |seconds| {
+            POLL_TIMEOUT.min(Duration::from_secs_f64(seconds))
         });
         match fetcher.poll(cluster, wait) {
             Ok(fetched) => {
@@ -274,7 +273,11 @@ pub(crate) fn select_partitions(
     requested: &[i32],
 ) -> Result<Vec<i32>, Failure> {
     match requested.iter().find(|index| !all.contains(index)) {
-        Some(missing) => Err(partition_names::no_partition(topic, missing, all.len())),
+        Some(missing) => Err(partition_names::unknown_partition_error(
+            topic,
+            missing,
+            all.len(),
+        )),
         None if requested.is_empty() => Ok(all.to_vec()),
         None => Ok(requested.to_vec()),
     }
@@ -298,7 +301,3 @@ mod tests {
         );
     }
 }
-// RENAME all reading consumer
-// RENAME all fresh uncommitted
-// RENAME all most seconds
-// RENAME all from start_offsets

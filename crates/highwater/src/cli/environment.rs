@@ -84,8 +84,8 @@ pub(super) fn run(command: &ServerCommand) -> Result<(), Failure> {
         properties.set(key, value);
     }
     let mut properties = server::resolve(&properties, "the environment")?;
-    broker_id::generate(&mut properties)?;
-    let config = server::config(&properties, "the environment")?;
+    broker_id::generate_if_missing(&mut properties)?;
+    let config = server::parse_config(&properties, "the environment")?;
     let cluster_id = std::env::var(CLUSTER_ID).unwrap_or_default();
     format_storage(&config, cluster_id.trim())?;
     wiring::run(config).map_err(Failure::failed)
@@ -119,7 +119,7 @@ fn merge(
     let has_listeners = !text("listeners").is_empty() || advertised.is_empty();
     let has_directory = !text("log.dirs").is_empty() || !text("log.dir").is_empty();
     if !has_listeners {
-        properties.set("listeners", on_all_addresses(&advertised));
+        properties.set("listeners", listeners_from_advertised(&advertised));
     }
     if !has_directory {
         properties.set("log.dirs", DATA_DIRECTORY);
@@ -192,8 +192,7 @@ fn setting_name(variable: &str) -> Option<String> {
 
 /// Derives `listeners` from `advertised.listeners`: the same names and ports, bound to all
 /// interfaces.
-// RENAME on_all_addresses listeners_from_advertised
-fn on_all_addresses(advertised: &str) -> String {
+fn listeners_from_advertised(advertised: &str) -> String {
     let listener = |listener: &str| {
         let parts = listener.trim().split_once("://");
         let parts = parts.and_then(|(name, address)| Some((name, address.rsplit_once(':')?.1)));
@@ -216,7 +215,10 @@ fn format_storage(config: &BrokerConfig, id: &str) -> Result<(), Failure> {
         return Err(Failure::usage(message));
     }
     let directories = || config.log_dirs.iter().chain([&config.metadata_log_dir]);
-    if id.is_empty() || config.zookeeper.is_some() || !directories().all(|it| is_new(it)) {
+    if id.is_empty()
+        || config.zookeeper.is_some()
+        || !directories().all(|it| is_missing_or_empty(it))
+    {
         let stored = directories().find_map(|it| LogDirectory::cluster_id_at(&OsDisk, it));
         if let Some(stored) = stored.filter(|stored| !id.is_empty() && stored != id) {
             tracing::warn!(
@@ -237,8 +239,7 @@ fn format_storage(config: &BrokerConfig, id: &str) -> Result<(), Failure> {
 }
 
 /// Returns whether a log directory is missing or empty, ignoring `lost+found`.
-// RENAME is_new is_missing_or_empty
-fn is_new(directory: &Path) -> bool {
+fn is_missing_or_empty(directory: &Path) -> bool {
     std::fs::read_dir(directory).map_or(true, |entries| {
         entries
             .flatten()
@@ -294,13 +295,13 @@ mod tests {
         ] {
             std::fs::write(dir.path().join(name), text).expect("written");
         }
-        let apply = |file: &str, more: &[(&str, &str)]| {
+        let apply = |file: &str, extra_variables: &[(&str, &str)]| {
             let files = SECRET_FILES.map(|(name, _)| name).into_iter();
             let files = files.zip(["keys.jks", "creds", "creds", "trust.jks", "creds"]);
-            let variables: Vec<_> = more.iter().copied().chain(files).collect();
+            let variables: Vec<_> = extra_variables.iter().copied().chain(files).collect();
             let variable = |name: &str| {
-                let found = variables.iter().find(|(key, _)| *key == name);
-                found.map(|(_, value)| (*value).to_owned())
+                let entry = variables.iter().find(|(key, _)| *key == name);
+                entry.map(|(_, value)| (*value).to_owned())
             };
             let mut properties = Properties::parse(file).expect("well formed");
             add_secrets(&mut properties, dir.path(), variable).map_err(|it| it.to_string())?;
@@ -312,24 +313,24 @@ mod tests {
             )
         };
         let all = Ok("/keys.jks hunter2 hunter2 /trust.jks hunter2".to_owned());
-        let own = "ssl.keystore.location=a\nssl.truststore.location=b";
+        let file_settings = "ssl.keystore.location=a\nssl.truststore.location=b";
         let tls = ("KAFKA_ADVERTISED_LISTENERS", "SASL_SSL://host:9093");
         assert_eq!(apply("", &[]), all);
         assert_eq!(
-            apply(own, &[tls, ("KAFKA_SSL_CLIENT_AUTH", "required")]),
+            apply(file_settings, &[tls, ("KAFKA_SSL_CLIENT_AUTH", "required")]),
             all
         );
         assert_eq!(
-            apply(own, &[tls]).as_deref(),
+            apply(file_settings, &[tls]).as_deref(),
             Ok("/keys.jks hunter2 hunter2 b hunter2")
         );
         assert_eq!(
-            apply(own, &[]).as_deref(),
+            apply(file_settings, &[]).as_deref(),
             Ok("a hunter2 hunter2 b hunter2")
         );
         let missing = ("KAFKA_SSL_KEY_CREDENTIALS", "hunter3");
         assert_eq!(
-            apply(own, &[missing]).as_deref(),
+            apply(file_settings, &[missing]).as_deref(),
             Ok("a hunter2 - b hunter2")
         );
         // The machine's CAs must not replace a trust store that is not mounted.
@@ -395,6 +396,3 @@ mod tests {
         assert_eq!(stored().as_deref(), Some("4L6g3nShT-eMCtK--X86sw"));
     }
 }
-// RENAME all own file_settings
-// RENAME all more extra_variables
-// RENAME all found entry

@@ -47,8 +47,7 @@ impl Failure {
 
     /// Combines the failures of a batch in which `done` operations succeeded. Returns `Ok` if there
     /// are no failures.
-    // RENAME partial combine
-    pub(crate) fn partial(done: usize, failures: Vec<Self>) -> Result<(), Self> {
+    pub(crate) fn combine(done: usize, failures: Vec<Self>) -> Result<(), Self> {
         let Some(worst) = failures.iter().map(|failure| failure.code).max() else {
             return Ok(());
         };

@@ -25,7 +25,7 @@ pub(crate) fn run(
                     group.coordinator.into(),
                 ]
             });
-            output.listing(&["group", "state", "type", "coordinator"], rows.collect())
+            output.print_rows(&["group", "state", "type", "coordinator"], rows.collect())
         }
         GroupCommand::Describe { name } => describe(name, cluster, output),
         GroupCommand::Delete { names } => delete(names, cluster, output),
@@ -43,21 +43,23 @@ fn describe(name: &str, cluster: &mut Cluster, output: &Output) -> Result<(), Fa
     let group = cluster.describe_group(name)?;
     let offsets = cluster.group_offsets(name)?;
     let columns = ["topic", "partition", "committed", "end", "lag", "member"];
-    let row = |at: &GroupOffset| -> Vec<Value> {
+    let row = |group_offset: &GroupOffset| -> Vec<Value> {
         vec![
-            at.topic.as_str().into(),
-            at.partition.into(),
-            at.committed.into(),
-            at.end.map_or(Value::Null, Value::from),
-            at.end
-                .map_or(Value::Null, |end| (end - at.committed).max(0).into()),
-            assigned_member(&group, at).map_or(Value::Null, |member| member.id.as_str().into()),
+            group_offset.topic.as_str().into(),
+            group_offset.partition.into(),
+            group_offset.committed.into(),
+            group_offset.end.map_or(Value::Null, Value::from),
+            group_offset.end.map_or(Value::Null, |end| {
+                (end - group_offset.committed).max(0).into()
+            }),
+            assigned_member(&group, group_offset)
+                .map_or(Value::Null, |member| member.id.as_str().into()),
         ]
     };
     let rows: Vec<Vec<Value>> = offsets.iter().map(row).collect();
     let lag: i64 = offsets
         .iter()
-        .filter_map(|at| Some((at.end? - at.committed).max(0)))
+        .filter_map(|group_offset| Some((group_offset.end? - group_offset.committed).max(0)))
         .sum();
     if output.is_json() {
         let members = group.members.iter().map(|member| {
@@ -73,13 +75,13 @@ fn describe(name: &str, cluster: &mut Cluster, output: &Output) -> Result<(), Fa
                 "assigned": assigned,
             })
         });
-        return output.object(&json!({
+        return output.print_json(&json!({
             "group": name,
             "state": group.state,
             "protocol": group.protocol,
             "coordinator": group.coordinator,
             "members": members.collect::<Vec<_>>(),
-            "offsets": output::objects(&columns, rows),
+            "offsets": output::rows_to_objects(&columns, rows),
             "lag": lag,
         }));
     }
@@ -88,16 +90,16 @@ fn describe(name: &str, cluster: &mut Cluster, output: &Output) -> Result<(), Fa
         "group {name}: {}, {members} members, lag {lag}, coordinator {}\n",
         group.state, group.coordinator
     );
-    text.push_str(&output::table(&columns, &rows));
+    text.push_str(&output::format_table(&columns, &rows));
     if members > 0 {
         let rows: Vec<Vec<Value>> = group.members.iter().map(member_row).collect();
         text.push('\n');
-        text.push_str(&output::table(
+        text.push_str(&output::format_table(
             &["member", "client id", "host", "assigned"],
             &rows,
         ));
     }
-    output::text(&text)
+    output::print_text(&text)
 }
 
 fn member_row(member: &GroupMember) -> Vec<Value> {
@@ -119,35 +121,40 @@ fn member_row(member: &GroupMember) -> Vec<Value> {
     ]
 }
 
-fn assigned_member<'g>(group: &'g GroupState, at: &GroupOffset) -> Option<&'g GroupMember> {
+fn assigned_member<'g>(
+    group: &'g GroupState,
+    group_offset: &GroupOffset,
+) -> Option<&'g GroupMember> {
     group.members.iter().find(|member| {
         let mut topics = member.assigned.iter();
-        topics.any(|(topic, all)| *topic == at.topic && all.contains(&at.partition))
+        topics.any(|(topic, all)| {
+            *topic == group_offset.topic && all.contains(&group_offset.partition)
+        })
     })
 }
 
 fn delete(names: &[String], cluster: &mut Cluster, output: &Output) -> Result<(), Failure> {
     let mut failures = Vec::new();
-    let mut done = Vec::new();
+    let mut deleted = Vec::new();
     for name in names {
         match cluster.delete_group(name) {
-            Ok(()) => done.push(name.as_str()),
+            Ok(()) => deleted.push(name.as_str()),
             Err(error) => failures.push(error.into()),
         }
     }
-    if !done.is_empty() {
+    if !deleted.is_empty() {
         output.print_result(
-            &format!("deleted {}", done.join(", ")),
-            &json!({"deleted": done}),
+            &format!("deleted {}", deleted.join(", ")),
+            &json!({"deleted": deleted}),
         )?;
     }
-    Failure::partial(done.len(), failures)
+    Failure::combine(deleted.len(), failures)
 }
 
 fn reset(
     name: &str,
     topic: &str,
-    only: &[i32],
+    requested_partitions: &[i32],
     to: &str,
     dry_run: bool,
     cluster: &mut Cluster,
@@ -156,7 +163,7 @@ fn reset(
     let spec = consume::parse_offset(to)?;
     let count = cluster.find_topic(topic)?;
     let all: Vec<i32> = (0..).take(count).collect();
-    let partitions = consume::select_partitions(topic, &all, only)?;
+    let partitions = consume::select_partitions(topic, &all, requested_partitions)?;
     let before = cluster.committed_offsets(name)?;
     let after = cluster.offsets(topic, &partitions, spec)?;
     if !dry_run {
@@ -172,8 +179,5 @@ fn reset(
         ]
     });
     let after = if dry_run { "would be" } else { "now" };
-    output.listing(&["topic", "partition", "before", after], rows.collect())
+    output.print_rows(&["topic", "partition", "before", after], rows.collect())
 }
-// RENAME all at group_offset
-// RENAME all only requested_partitions
-// RENAME all done deleted

@@ -21,44 +21,47 @@ use super::{Failure, humanize, server};
 /// Timeout for ZooKeeper requests.
 const ZOOKEEPER_TIMEOUT: Duration = Duration::from_secs(30);
 
-// RENAME local found maybe_plan
 pub(crate) fn run(command: &ImportCommand, output: &Output) -> Result<(), Failure> {
     let configs = command.files.iter().map(|file| {
         let origin = file.display().to_string();
-        server::config(
+        server::parse_config(
             &server::resolve_if_possible(&server::read(file)?, &origin)?,
             &origin,
         )
     });
     let configs: Vec<BrokerConfig> = configs.collect::<Result<_, Failure>>()?;
     let zookeeper = common_zookeeper_config(&configs)?;
-    let unreachable = |why: String| {
+    let unreachable = |reason: String| {
         let remedy =
             "Check zookeeper.connect, and that ZooKeeper is running: stop only the brokers.";
-        Failure::new(FAILED, why, remedy)
+        Failure::new(FAILED, reason, remedy)
     };
-    let mut ensemble =
-        ZookeeperClient::connect(zookeeper, ZOOKEEPER_TIMEOUT).map_err(unreachable)?;
-    let tree = ensemble.read_tree().map_err(unreachable)?;
+    let mut client = ZookeeperClient::connect(zookeeper, ZOOKEEPER_TIMEOUT).map_err(unreachable)?;
+    let tree = client.read_tree().map_err(unreachable)?;
     let mut blockers = Vec::new();
-    let found = plan_import(&tree)
-        .map_err(|found| blockers.extend(found))
+    let maybe_plan = plan_import(&tree)
+        .map_err(|maybe_plan| blockers.extend(maybe_plan))
         .ok();
-    let mut held = Vec::new();
+    let mut inspected = Vec::new();
     for config in &configs {
         let directories = config.log_dirs.iter();
-        held.extend(
-            directories.map(|path| Directory::inspect(path, config.node_id, found.as_ref())),
+        inspected.extend(
+            directories
+                .map(|path| DirectoryReport::inspect(path, config.node_id, maybe_plan.as_ref())),
         );
     }
-    blockers.extend(held.iter().flat_map(|directory| directory.blockers.clone()));
-    let Some(plan) = found.filter(|_| blockers.is_empty()) else {
+    blockers.extend(
+        inspected
+            .iter()
+            .flat_map(|directory| directory.blockers.clone()),
+    );
+    let Some(plan) = maybe_plan.filter(|_| blockers.is_empty()) else {
         return Err(import_rejected(&blockers));
     };
     if !command.dry_run {
         for writes in plan.writes.clone() {
-            ensemble.write(writes).map_err(|why| {
-                let message = format!("the import failed: {why}. Nothing was removed");
+            client.write(writes).map_err(|reason| {
+                let message = format!("the import failed: {reason}. Nothing was removed");
                 Failure::new(
                     FAILED,
                     message,
@@ -67,20 +70,19 @@ pub(crate) fn run(command: &ImportCommand, output: &Output) -> Result<(), Failur
             })?;
         }
     }
-    ensemble.close();
+    client.close();
     let has_authorizer = configs.iter().all(|config| config.authorizer.is_some());
-    let notes = notes(&plan, &held, has_authorizer);
-    print_report(command.dry_run, &plan, &held, notes, output)
+    let notes = collect_notes(&plan, &inspected, has_authorizer);
+    print_report(command.dry_run, &plan, &inspected, notes, output)
 }
 
-// RENAME local found zookeeper_configs
 fn common_zookeeper_config(
     configs: &[BrokerConfig],
 ) -> Result<&settings::ZookeeperConfig, Failure> {
-    let mut found = configs
+    let mut zookeeper_configs = configs
         .iter()
         .filter_map(|config| config.zookeeper.as_ref());
-    let first = found
+    let first = zookeeper_configs
         .next()
         .filter(|_| configs.iter().all(|config| config.zookeeper.is_some()));
     let Some(first) = first else {
@@ -91,7 +93,9 @@ fn common_zookeeper_config(
             remedy,
         ));
     };
-    if found.any(|other| (&other.servers, &other.chroot) != (&first.servers, &first.chroot)) {
+    if zookeeper_configs
+        .any(|other| (&other.servers, &other.chroot) != (&first.servers, &first.chroot))
+    {
         let message = "the files have different values of zookeeper.connect";
         return Err(Failure::new(
             USAGE,
@@ -112,8 +116,7 @@ fn import_rejected(blockers: &[ImportBlocker]) -> Failure {
 }
 
 /// The result of inspecting a stopped broker's log directory.
-// RENAME Directory DirectoryReport
-struct Directory {
+struct DirectoryReport {
     path: PathBuf,
     broker: BrokerId,
     is_clean: bool,
@@ -123,7 +126,7 @@ struct Directory {
     blockers: Vec<ImportBlocker>,
 }
 
-impl Directory {
+impl DirectoryReport {
     fn inspect(path: &Path, broker: BrokerId, plan: Option<&ImportPlan>) -> Self {
         let mut directory = Self {
             path: path.to_owned(),
@@ -138,10 +141,9 @@ impl Directory {
         directory
     }
 
-    // RENAME add_obstacle add_blocker
-    fn add_obstacle(&mut self, file: &str, why: String) {
+    fn add_blocker(&mut self, file: &str, reason: String) {
         let path = self.path.join(file).display().to_string();
-        self.blockers.push(ImportBlocker { path, reason: why });
+        self.blockers.push(ImportBlocker { path, reason });
     }
 
     fn check_identity(&mut self, plan: Option<&ImportPlan>) {
@@ -152,9 +154,9 @@ impl Directory {
             .and_then(|text| Properties::parse(&text).map_err(|error| error.to_string()));
         let properties = match properties {
             Ok(properties) => properties,
-            Err(why) => {
-                let why = format!("it cannot be read ({why}): correct log.dirs");
-                return self.add_obstacle(file, why);
+            Err(reason) => {
+                let reason = format!("it cannot be read ({reason}): correct log.dirs");
+                return self.add_blocker(file, reason);
             }
         };
         let get = |key: &str| properties.get(key).unwrap_or_default().to_owned();
@@ -163,18 +165,18 @@ impl Directory {
             "0" => get("broker.id"),
             "1" => get("node.id"),
             _ => {
-                return self.add_obstacle(
+                return self.add_blocker(
                     file,
                     format!("its version is \"{version}\", but only 0 and 1 are supported"),
                 );
             }
         };
         if id != self.broker.0.to_string() {
-            let wanted = self.broker;
-            self.add_obstacle(
+            let expected_id = self.broker;
+            self.add_blocker(
                 file,
                 format!(
-                    "the directory belongs to broker {id}, not {wanted}: correct log.dirs or \
+                    "the directory belongs to broker {id}, not {expected_id}: correct log.dirs or \
                      broker.id"
                 ),
             );
@@ -183,11 +185,11 @@ impl Directory {
             && cluster != plan.cluster_id
         {
             let tree = &plan.cluster_id;
-            let why = format!(
+            let reason = format!(
                 "the directory belongs to cluster {cluster}, but zookeeper.connect points at \
                  cluster {tree}: correct zookeeper.connect (with its chroot) or log.dirs"
             );
-            self.add_obstacle(file, why);
+            self.add_blocker(file, reason);
         }
     }
 
@@ -203,9 +205,9 @@ impl Directory {
         names.sort();
         for name in names {
             if name == "__cluster_metadata-0" {
-                let why = "the directory has a metadata log, so it belongs to a cluster in KRaft \
-                           mode, which does not use ZooKeeper";
-                self.add_obstacle(&name, why.to_owned());
+                let reason = "the directory has a metadata log, so it belongs to a cluster in \
+                     KRaft mode, which does not use ZooKeeper";
+                self.add_blocker(&name, reason.to_owned());
             }
             let Some((topic, index)) = name.rsplit_once('-') else {
                 continue;
@@ -216,9 +218,10 @@ impl Directory {
             };
             self.partitions += 1;
             let Some(plan) = plan else { continue };
-            let of_tree = plan.image.topic(topic);
-            let partition = of_tree.and_then(|topic| topic.partition(types::PartitionIndex(index)));
-            match (of_tree, partition) {
+            let zookeeper_topic = plan.image.topic(topic);
+            let partition =
+                zookeeper_topic.and_then(|topic| topic.partition(types::PartitionIndex(index)));
+            match (zookeeper_topic, partition) {
                 (Some(topic), Some(partition)) if partition.replicas.contains(&self.broker) => {
                     self.check_topic_id(&name, topic);
                 }
@@ -236,33 +239,32 @@ impl Directory {
         if let Some(id) = id
             && id.trim() != topic.id.to_string()
         {
-            let why = format!(
+            let reason = format!(
                 "the log has topic id {}, but the topic of that name in ZooKeeper has {}: check \
                  that zookeeper.connect names this cluster",
                 id.trim(),
                 topic.id
             );
-            self.add_obstacle(&file, why);
+            self.add_blocker(&file, reason);
         }
     }
 }
 
 /// Returns the config keys that Highwater does not know, by topic.
-// RENAME local found keys_by_topic
 fn unknown_config_keys(plan: &ImportPlan) -> BTreeMap<String, BTreeSet<String>> {
-    let mut found: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
+    let mut keys_by_topic: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
     for topic in plan.image.topics().iter() {
         let config = plan.image.topic_config(topic.name.as_str());
         for key in config.into_iter().flat_map(|config| config.keys()) {
             if settings::topic_setting(key).is_none() {
-                found
+                keys_by_topic
                     .entry(topic.name.to_string())
                     .or_default()
                     .insert(key.to_string());
             }
         }
     }
-    found
+    keys_by_topic
 }
 
 /// Returns a note for each config value that Kafka 3 accepted but that is now out of range.
@@ -351,9 +353,9 @@ fn partition_rows(plan: &ImportPlan) -> Vec<Vec<Value>> {
 
 /// Returns notes about the imported ACLs, SCRAM users and quotas.
 fn security_notes(plan: &ImportPlan, has_authorizer: bool) -> Vec<String> {
-    let kept = plan.image.security_and_quotas();
-    let acls = kept.access_control_entries.len();
-    let users: BTreeSet<_> = kept
+    let security = plan.image.security_and_quotas();
+    let acls = security.access_control_entries.len();
+    let users: BTreeSet<_> = security
         .scram_credentials
         .keys()
         .map(|(user, _)| user)
@@ -361,27 +363,30 @@ fn security_notes(plan: &ImportPlan, has_authorizer: bool) -> Vec<String> {
     let counts = [
         (acls, "ACL"),
         (users.len(), "SCRAM user"),
-        (kept.client_quotas.len(), "quota"),
+        (security.client_quotas.len(), "quota"),
     ];
     let counts = counts.into_iter().filter(|(count, _)| *count > 0);
     let mut notes: Vec<_> = counts
-        .map(|(count, what)| format!("taken over: {}", humanize::count(count, what)))
+        .map(|(count, noun)| format!("taken over: {}", humanize::count(count, noun)))
         .collect();
     if acls > 0 && !has_authorizer {
-        let why = "the ACLs have no effect: a file has no authorizer.class.name, so every client \
-                   can do everything";
-        notes.push(why.to_owned());
+        let reason = "the ACLs have no effect: a file has no authorizer.class.name, so every \
+             client can do everything";
+        notes.push(reason.to_owned());
     }
     notes
 }
 
-// RENAME notes collect_notes
-fn notes(plan: &ImportPlan, directories: &[Directory], has_authorizer: bool) -> Vec<String> {
+fn collect_notes(
+    plan: &ImportPlan,
+    directories: &[DirectoryReport],
+    has_authorizer: bool,
+) -> Vec<String> {
     let mut notes = security_notes(plan, has_authorizer);
-    for left in &plan.skipped {
+    for skipped in &plan.skipped {
         notes.push(format!(
             "not taken over: {} of {}: {}",
-            left.count, left.path, left.reason
+            skipped.count, skipped.path, skipped.reason
         ));
     }
     for (topic, keys) in unknown_config_keys(plan) {
@@ -413,24 +418,24 @@ fn notes(plan: &ImportPlan, directories: &[Directory], has_authorizer: bool) -> 
             ));
         }
     }
-    let seen: BTreeSet<BrokerId> = directories
+    let inspected_brokers: BTreeSet<BrokerId> = directories
         .iter()
         .map(|directory| directory.broker)
         .collect();
-    let unseen: Vec<i32> = plan
+    let uninspected_brokers: Vec<i32> = plan
         .brokers()
-        .difference(&seen)
+        .difference(&inspected_brokers)
         .map(|broker| broker.0)
         .collect();
-    if !unseen.is_empty() {
+    if !uninspected_brokers.is_empty() {
         notes.push(format!(
             "not looked into: the log directories of {} {}, whose files were not named",
-            if unseen.len() == 1 {
+            if uninspected_brokers.len() == 1 {
                 "broker"
             } else {
                 "brokers"
             },
-            humanize::list(&unseen)
+            humanize::list(&uninspected_brokers)
         ));
     }
     notes
@@ -439,7 +444,7 @@ fn notes(plan: &ImportPlan, directories: &[Directory], has_authorizer: bool) -> 
 fn print_report(
     dry_run: bool,
     plan: &ImportPlan,
-    directories: &[Directory],
+    directories: &[DirectoryReport],
     notes: Vec<String>,
     output: &Output,
 ) -> Result<(), Failure> {
@@ -449,13 +454,13 @@ fn print_report(
             json!({"path": it.path.display().to_string(), "broker": it.broker.0,
                 "partitions": it.partitions, "clean": it.is_clean})
         });
-        return output.object(&json!({
+        return output.print_json(&json!({
             "cluster_id": plan.cluster_id,
             "controller_epoch": plan.controller_epoch.0,
             "next_producer_id": plan.image.next_producer_id().0,
             "ready": plan.is_imported || !dry_run,
-            "topics": output::objects(&TOPIC_COLUMNS, topic_rows(plan)),
-            "partitions": output::objects(&PARTITION_COLUMNS, partitions),
+            "topics": output::rows_to_objects(&TOPIC_COLUMNS, topic_rows(plan)),
+            "partitions": output::rows_to_objects(&PARTITION_COLUMNS, partitions),
             "directories": directories.collect::<Vec<_>>(),
             "notes": notes,
         }));
@@ -467,9 +472,9 @@ fn print_report(
         humanize::count(partitions.len(), "partition"),
         plan.controller_epoch
     );
-    text.push_str(&output::table(&TOPIC_COLUMNS, &topic_rows(plan)));
+    text.push_str(&output::format_table(&TOPIC_COLUMNS, &topic_rows(plan)));
     text.push('\n');
-    text.push_str(&output::table(&PARTITION_COLUMNS, &partitions));
+    text.push_str(&output::format_table(&PARTITION_COLUMNS, &partitions));
     text.push('\n');
     for note in notes {
         text.push_str(&format!("{note}\n"));
@@ -487,15 +492,5 @@ fn print_report(
              properties files. Do not start Kafka on it.\n"
         }
     });
-    output::text(&text)
+    output::print_text(&text)
 }
-// RENAME all why reason
-// RENAME all held inspected
-// RENAME all wanted expected_id
-// RENAME all of_tree zookeeper_topic
-// RENAME all kept security
-// RENAME all what noun
-// RENAME all left skipped
-// RENAME all seen inspected_brokers
-// RENAME all unseen uninspected_brokers
-// RENAME all ensemble client

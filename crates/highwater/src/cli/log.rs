@@ -33,10 +33,12 @@ const FLUSH_TIMEOUT: Duration = Duration::from_secs(1);
 /// Starts logging at `level`, unless `HIGHWATER_LOG` sets a filter. Dropping the returned guard
 /// flushes the queued lines.
 pub(crate) fn start(level: &str) -> FlushGuard {
-    let named = std::env::var(FILTER_VARIABLE).ok();
-    let named = named.and_then(|filter| log_filter::parse(&filter));
-    let wanted = named.or_else(|| level.parse().ok()).unwrap_or_default();
-    let wanted: Targets = wanted.with_target(AUDIT, LevelFilter::INFO);
+    let env_filter = std::env::var(FILTER_VARIABLE).ok();
+    let env_filter = env_filter.and_then(|filter| log_filter::parse(&filter));
+    let targets = env_filter
+        .or_else(|| level.parse().ok())
+        .unwrap_or_default();
+    let targets: Targets = targets.with_target(AUDIT, LevelFilter::INFO);
     let lines = Arc::new(LineQueue::default());
     let is_journal = is_journal();
     let subscriber = tracing_subscriber::fmt()
@@ -56,22 +58,22 @@ pub(crate) fn start(level: &str) -> FlushGuard {
             .map_event_format(RawAudit)
             .finish()
             .with(limit)
-            .with(wanted)
+            .with(targets)
             .try_init(),
         false => subscriber
             .map_event_format(RawAudit)
             .finish()
             .with(limit)
-            .with(wanted)
+            .with(targets)
             .try_init(),
     };
     if started.is_ok() {
-        let written = Arc::clone(&lines);
-        let writing = thread::Builder::new().name("log".to_owned());
+        let writer_queue = Arc::clone(&lines);
+        let builder = thread::Builder::new().name("log".to_owned());
         // If the thread cannot be started, the node runs without a log.
-        let _ = writing.spawn(move || written.write_all(&mut io::stderr()));
-        let reported = Arc::clone(&lines);
-        panic::set_hook(Box::new(move |panic| reported.push(format_panic(panic))));
+        let _ = builder.spawn(move || writer_queue.write_all(&mut io::stderr()));
+        let panic_queue = Arc::clone(&lines);
+        panic::set_hook(Box::new(move |panic| panic_queue.push(format_panic(panic))));
     }
     FlushGuard(lines)
 }
@@ -120,11 +122,9 @@ struct LineQueue {
 struct QueueState {
     lines: VecDeque<Vec<u8>>,
     /// Number of lines dropped because the queue was full.
-    // RENAME lost dropped_lines
-    lost: u64,
+    dropped_lines: u64,
     /// Whether a line is being written.
-    // RENAME busy is_writing
-    busy: bool,
+    is_writing: bool,
 }
 
 impl LineQueue {
@@ -134,42 +134,42 @@ impl LineQueue {
 
     /// Queues a line, or drops it if the queue is full. Never waits for the log's reader.
     fn push(&self, line: Vec<u8>) {
-        let mut waiting = self.lock();
-        if waiting.lines.len() < QUEUED_LINES_MAX {
-            waiting.lines.push_back(line);
+        let mut state = self.lock();
+        if state.lines.len() < QUEUED_LINES_MAX {
+            state.lines.push_back(line);
         } else {
-            waiting.lost += 1;
+            state.dropped_lines += 1;
         }
-        drop(waiting);
+        drop(state);
         self.changed.notify_all();
     }
 
     /// Waits for the next line. Returns it with the number of lines dropped since the previous
     /// call.
     fn next(&self) -> (Vec<u8>, u64) {
-        let mut waiting = self.lock();
-        waiting.busy = false;
+        let mut state = self.lock();
+        state.is_writing = false;
         self.changed.notify_all();
         loop {
-            if let Some(line) = waiting.lines.pop_front() {
-                waiting.busy = true;
-                return (line, std::mem::take(&mut waiting.lost));
+            if let Some(line) = state.lines.pop_front() {
+                state.is_writing = true;
+                return (line, std::mem::take(&mut state.dropped_lines));
             }
-            let woken = self.changed.wait(waiting);
-            waiting = woken.unwrap_or_else(PoisonError::into_inner);
+            let woken = self.changed.wait(state);
+            state = woken.unwrap_or_else(PoisonError::into_inner);
         }
     }
 
     fn write_all(&self, out: &mut dyn Write) {
         let mut lost = 0;
         loop {
-            let (line, more) = self.next();
-            lost = write(out, &line, lost + more);
+            let (line, newly_lost) = self.next();
+            lost = write(out, &line, lost + newly_lost);
         }
     }
 
     fn flush(&self, timeout: Duration) {
-        let unwritten = |waiting: &mut QueueState| waiting.busy || !waiting.lines.is_empty();
+        let unwritten = |state: &mut QueueState| state.is_writing || !state.lines.is_empty();
         // If the timeout expires, assume that nothing reads the log, and give up.
         let _ = self
             .changed
@@ -263,13 +263,13 @@ mod tests {
 
     impl Write for Volume {
         fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-            let taken = bytes.len().min(self.space);
-            if taken == 0 {
+            let accepted = bytes.len().min(self.space);
+            if accepted == 0 {
                 return Err(io::ErrorKind::StorageFull.into());
             }
-            self.space -= taken;
-            self.text.extend_from_slice(&bytes[..taken]);
-            Ok(taken)
+            self.space -= accepted;
+            self.text.extend_from_slice(&bytes[..accepted]);
+            Ok(accepted)
         }
 
         fn flush(&mut self) -> io::Result<()> {
@@ -322,11 +322,3 @@ mod tests {
         assert_eq!(lines.next(), (b"1".to_vec(), 0));
     }
 }
-// RENAME all named env_filter
-// RENAME all wanted targets
-// RENAME all waiting state
-// RENAME all written writer_queue
-// RENAME all writing builder
-// RENAME all reported panic_queue
-// RENAME all more newly_lost
-// RENAME all taken accepted

@@ -17,10 +17,10 @@ fn moved_modules() -> impl Iterator<Item = (&'static str, &'static str)> {
 
 /// Returns `None` if the filter is invalid.
 pub(super) fn parse(filter: &str) -> Option<Targets> {
-    let written: Targets = filter.parse().ok()?;
-    let mut targets = written.clone();
+    let parsed: Targets = filter.parse().ok()?;
+    let mut targets = parsed.clone();
     for (former, current) in moved_modules() {
-        let most_specific = written
+        let most_specific = parsed
             .iter()
             .filter(|(prefix, _)| former.starts_with(prefix) || current.starts_with(prefix))
             .max_by_key(|(prefix, _)| prefix.len());
@@ -92,4 +92,3 @@ mod tests {
         }
     }
 }
-// RENAME all written parsed

@@ -63,8 +63,7 @@ mod tests {
 
     use super::*;
 
-    // RENAME logged capture_log
-    fn logged(log: impl FnOnce()) -> String {
+    fn capture_log(log: impl FnOnce()) -> String {
         let file = tempfile::NamedTempFile::new().expect("a file");
         let subscriber = tracing_subscriber::fmt()
             .with_ansi(false)
@@ -80,7 +79,7 @@ mod tests {
     #[test]
     fn message_and_fields_are_escaped() {
         let (client, group) = ("a\nERROR b", "c\r\u{1b}[2J");
-        let line = logged(|| tracing::info!(%group, count = 2, "client {client} joined"));
+        let line = capture_log(|| tracing::info!(%group, count = 2, "client {client} joined"));
         assert_eq!(
             line,
             " INFO client a\\nERROR b joined group=c\\r\\u{1b}[2J count=2\n"
@@ -90,7 +89,7 @@ mod tests {
     #[test]
     fn long_values_are_truncated_and_later_fields_remain() {
         let long = "x".repeat(30_000);
-        let line = logged(|| tracing::info!(group = %long, count = 2, "{long}"));
+        let line = capture_log(|| tracing::info!(group = %long, count = 2, "{long}"));
         assert!(line.len() < MESSAGE_BYTES_MAX + FIELD_BYTES_MAX + 100);
         assert!(line.ends_with("x... (30000 bytes) count=2\n"));
     }
@@ -98,6 +97,6 @@ mod tests {
     #[test]
     fn audit_events_are_not_truncated() {
         let json = format!("{{\"event\":\"{}\"}}", "x".repeat(30_000));
-        assert!(logged(|| tracing::info!(target: AUDIT, "{json}")) == json);
+        assert!(capture_log(|| tracing::info!(target: AUDIT, "{json}")) == json);
     }
 }

@@ -23,33 +23,30 @@ impl Output {
     }
 
     /// Prints rows as a table, or as JSON objects keyed by column name.
-    // RENAME listing print_rows
-    pub(crate) fn listing(self, columns: &[&str], rows: Vec<Vec<Value>>) -> Result<(), Failure> {
+    pub(crate) fn print_rows(self, columns: &[&str], rows: Vec<Vec<Value>>) -> Result<(), Failure> {
         match self.format {
-            OutputFormat::Json => self.object(&Value::Array(objects(columns, rows))),
-            OutputFormat::Table => text(&table(columns, &rows)),
+            OutputFormat::Json => self.print_json(&Value::Array(rows_to_objects(columns, rows))),
+            OutputFormat::Table => print_text(&format_table(columns, &rows)),
         }
     }
 
     /// Prints one JSON value.
-    // RENAME object print_json
-    pub(crate) fn object(self, value: &Value) -> Result<(), Failure> {
-        text(&format!("{value:#}\n"))
+    pub(crate) fn print_json(self, value: &Value) -> Result<(), Failure> {
+        print_text(&format!("{value:#}\n"))
     }
 
     /// Prints the result of an operation: `sentence` in table format, or `value` in JSON format.
     pub(crate) fn print_result(self, sentence: &str, value: &Value) -> Result<(), Failure> {
         match self.format {
-            OutputFormat::Json => self.object(value),
-            OutputFormat::Table => text(&format!("{sentence}\n")),
+            OutputFormat::Json => self.print_json(value),
+            OutputFormat::Table => print_text(&format!("{sentence}\n")),
         }
     }
 }
 
 /// Prints text unchanged. A closed pipe is not an error, so the command continues and its exit code
 /// reflects its own result.
-// RENAME text print_text
-pub(crate) fn text(text: &str) -> Result<(), Failure> {
+pub(crate) fn print_text(text: &str) -> Result<(), Failure> {
     write(&mut io::stdout().lock(), text)
 }
 
@@ -66,8 +63,7 @@ pub(crate) fn write_failure(error: &io::Error) -> Failure {
 }
 
 /// Converts rows to JSON objects keyed by column name.
-// RENAME objects rows_to_objects
-pub(crate) fn objects(columns: &[&str], rows: Vec<Vec<Value>>) -> Vec<Value> {
+pub(crate) fn rows_to_objects(columns: &[&str], rows: Vec<Vec<Value>>) -> Vec<Value> {
     let object = |row: Vec<Value>| {
         let keys = columns
             .iter()
@@ -78,11 +74,10 @@ pub(crate) fn objects(columns: &[&str], rows: Vec<Vec<Value>>) -> Vec<Value> {
 }
 
 /// Formats rows as aligned columns, two spaces apart.
-// RENAME table format_table
-pub(crate) fn table(columns: &[&str], rows: &[Vec<Value>]) -> String {
+pub(crate) fn format_table(columns: &[&str], rows: &[Vec<Value>]) -> String {
     let head = columns.iter().map(|column| column.to_uppercase()).collect();
     let cells: Vec<Vec<String>> = std::iter::once(head)
-        .chain(rows.iter().map(|row| row.iter().map(cell).collect()))
+        .chain(rows.iter().map(|row| row.iter().map(format_cell).collect()))
         .collect();
     let width = |column: usize| {
         cells
@@ -106,13 +101,12 @@ pub(crate) fn table(columns: &[&str], rows: &[Vec<Value>]) -> String {
     out
 }
 
-// RENAME cell format_cell
-fn cell(value: &Value) -> String {
+fn format_cell(value: &Value) -> String {
     match value {
         Value::Null => "-".to_owned(),
         Value::String(text) => text.clone(),
         Value::Array(values) if values.is_empty() => "-".to_owned(),
-        Value::Array(values) => values.iter().map(cell).collect::<Vec<_>>().join(","),
+        Value::Array(values) => values.iter().map(format_cell).collect::<Vec<_>>().join(","),
         Value::Bool(true) => "yes".to_owned(),
         Value::Bool(false) => "no".to_owned(),
         other => other.to_string(),
@@ -151,11 +145,11 @@ mod tests {
             vec!["long".into(), Value::Null],
         ];
         assert_eq!(
-            table(&["name", "in sync"], &rows),
+            format_table(&["name", "in sync"], &rows),
             "NAME  IN SYNC\na     1,2\nlong  -\n"
         );
         assert_eq!(
-            objects(&["name", "in sync"], rows)[1]["in_sync"],
+            rows_to_objects(&["name", "in sync"], rows)[1]["in_sync"],
             Value::Null
         );
     }

@@ -12,18 +12,18 @@ use super::{Failure, humanize};
 /// Resolves arguments to partitions. An existing topic name takes precedence over
 /// `TOPIC-PARTITION`.
 pub(crate) fn partitions(
-    words: &[String],
+    arguments: &[String],
     topics: &[TopicState],
 ) -> Result<BTreeSet<PartitionName>, Failure> {
-    let mut found = BTreeSet::new();
-    for word in words {
-        if let Some(topic) = topics.iter().find(|topic| topic.name == *word) {
-            found.extend(all(topic));
+    let mut resolved = BTreeSet::new();
+    for argument in arguments {
+        if let Some(topic) = topics.iter().find(|topic| topic.name == *argument) {
+            resolved.extend(all(topic));
         } else {
-            found.insert(partition(word, topics)?);
+            resolved.insert(partition(argument, topics)?);
         }
     }
-    Ok(found)
+    Ok(resolved)
 }
 
 pub(crate) fn all(topic: &TopicState) -> impl Iterator<Item = PartitionName> {
@@ -34,7 +34,7 @@ pub(crate) fn all(topic: &TopicState) -> impl Iterator<Item = PartitionName> {
 }
 
 /// Resolves `TOPIC-PARTITION` to an existing partition.
-pub(crate) fn partition(word: &str, topics: &[TopicState]) -> Result<PartitionName, Failure> {
+pub(crate) fn partition(argument: &str, topics: &[TopicState]) -> Result<PartitionName, Failure> {
     let unknown = |name: &str| {
         Failure::new(
             REJECTED,
@@ -42,8 +42,8 @@ pub(crate) fn partition(word: &str, topics: &[TopicState]) -> Result<PartitionNa
             "`highwater topic list` shows the topics.",
         )
     };
-    let Some(name) = split(word) else {
-        return Err(unknown(word));
+    let Some(name) = split(argument) else {
+        return Err(unknown(argument));
     };
     let Some(topic) = topics.iter().find(|topic| topic.name == name.topic) else {
         return Err(unknown(&name.topic));
@@ -51,7 +51,7 @@ pub(crate) fn partition(word: &str, topics: &[TopicState]) -> Result<PartitionNa
     if topic.partitions.iter().any(|it| it.index == name.index) {
         return Ok(name);
     }
-    Err(no_partition(
+    Err(unknown_partition_error(
         &name.topic,
         name.index,
         topic.partitions.len(),
@@ -59,8 +59,7 @@ pub(crate) fn partition(word: &str, topics: &[TopicState]) -> Result<PartitionNa
 }
 
 /// Returns the failure for a partition index that is out of range.
-// RENAME no_partition unknown_partition_error
-pub(crate) fn no_partition(topic: &str, index: impl Display, count: usize) -> Failure {
+pub(crate) fn unknown_partition_error(topic: &str, index: impl Display, count: usize) -> Failure {
     Failure::new(
         REJECTED,
         format!(
@@ -72,8 +71,8 @@ pub(crate) fn no_partition(topic: &str, index: impl Display, count: usize) -> Fa
 }
 
 /// Parses `TOPIC-PARTITION` or `TOPIC:PARTITION`.
-pub(crate) fn split(word: &str) -> Option<PartitionName> {
-    let (topic, index) = word.rsplit_once(['-', ':'])?;
+pub(crate) fn split(argument: &str) -> Option<PartitionName> {
+    let (topic, index) = argument.rsplit_once(['-', ':'])?;
     let index: i32 = index.parse().ok().filter(|index| *index >= 0)?;
     Some(PartitionName {
         topic: topic.to_owned(),
@@ -100,34 +99,33 @@ mod tests {
         }
     }
 
-    // RENAME named resolve_names
-    fn named(words: &[&str]) -> Vec<String> {
+    fn resolve_names(arguments: &[&str]) -> Vec<String> {
         let topics = [topic("a", 2), topic("a-1", 1)];
-        let words: Vec<String> = words.iter().map(|word| (*word).to_owned()).collect();
-        match partitions(&words, &topics) {
-            Ok(found) => found.iter().map(ToString::to_string).collect(),
+        let arguments: Vec<String> = arguments
+            .iter()
+            .map(|argument| (*argument).to_owned())
+            .collect();
+        match partitions(&arguments, &topics) {
+            Ok(resolved) => resolved.iter().map(ToString::to_string).collect(),
             Err(failure) => vec![failure.to_string()],
         }
     }
 
     #[test]
     fn argument_selects_topic_or_single_partition() {
-        assert_eq!(named(&["a"]), ["a-0", "a-1"]);
-        assert_eq!(named(&["a-0", "a:1", "a-0"]), ["a-0", "a-1"]);
+        assert_eq!(resolve_names(&["a"]), ["a-0", "a-1"]);
+        assert_eq!(resolve_names(&["a-0", "a:1", "a-0"]), ["a-0", "a-1"]);
         // `a-1` is also a topic name, which takes precedence.
-        assert_eq!(named(&["a-1"]), ["a-1-0"]);
+        assert_eq!(resolve_names(&["a-1"]), ["a-1-0"]);
     }
 
     #[test]
     fn unknown_topic_or_partition_is_reported() {
-        assert_eq!(named(&["b"]), ["topic b does not exist"]);
-        assert_eq!(named(&["b-2"]), ["topic b does not exist"]);
+        assert_eq!(resolve_names(&["b"]), ["topic b does not exist"]);
+        assert_eq!(resolve_names(&["b-2"]), ["topic b does not exist"]);
         assert_eq!(
-            named(&["a-7"]),
+            resolve_names(&["a-7"]),
             ["topic a has no partition 7: it has 2 partitions, numbered from 0"]
         );
     }
 }
-// RENAME all found resolved
-// RENAME all words arguments
-// RENAME all word argument

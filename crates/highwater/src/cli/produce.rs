@@ -48,7 +48,7 @@ pub(crate) fn run(
         .partition
         .filter(|&partition| partition >= partitions)
     {
-        return Err(partition_names::no_partition(
+        return Err(partition_names::unknown_partition_error(
             &command.topic,
             partition,
             partitions,
@@ -58,16 +58,18 @@ pub(crate) fn run(
     let outcome = send_all(command, &mut producer, &mut progress);
     let DeliveryStats { records, bytes } = producer.delivered();
     progress.finish(records, bytes);
-    if let Err(failed) = outcome {
+    if let Err(failure) = outcome {
         let done = format!("{records} records were acknowledged before the failure");
         return Err(if records > 0 {
-            failed.with_progress(PARTIAL, &done)
+            failure.with_progress(PARTIAL, &done)
         } else {
-            failed
+            failure
         });
     }
     match output.is_json() {
-        true => output.object(&json!({"topic": command.topic, "records": records, "bytes": bytes})),
+        true => {
+            output.print_json(&json!({"topic": command.topic, "records": records, "bytes": bytes}))
+        }
         false => Ok(()),
     }
 }
@@ -93,7 +95,7 @@ fn send_all(
             Err(RecvTimeoutError::Disconnected) => break,
         };
         for line in chunk {
-            let (key, value) = split(&line, command);
+            let (key, value) = split_key_value(&line, command);
             producer.send(command.partition, key, value)?;
         }
         let DeliveryStats { records, bytes } = producer.delivered();
@@ -110,7 +112,7 @@ fn read_lines() -> Receiver<io::Result<Vec<Vec<u8>>>> {
         let mut chunk = Vec::new();
         loop {
             let mut line = Vec::new();
-            let more = match input.read_until(b'\n', &mut line) {
+            let has_more = match input.read_until(b'\n', &mut line) {
                 Ok(0) => false,
                 Ok(_) => {
                     if line.last() == Some(&b'\n') {
@@ -125,11 +127,11 @@ fn read_lines() -> Receiver<io::Result<Vec<Vec<u8>>>> {
                     return;
                 }
             };
-            let is_complete = !more || input.buffer().is_empty() || chunk.len() >= LINES_MAX;
+            let is_complete = !has_more || input.buffer().is_empty() || chunk.len() >= LINES_MAX;
             if is_complete && sender.send(Ok(std::mem::take(&mut chunk))).is_err() {
                 return;
             }
-            if !more {
+            if !has_more {
                 return;
             }
         }
@@ -138,22 +140,24 @@ fn read_lines() -> Receiver<io::Result<Vec<Vec<u8>>>> {
 }
 
 /// Splits a line into key and value.
-// RENAME split split_key_value
-fn split<'l>(line: &'l [u8], command: &ProduceCommand) -> (Option<&'l [u8]>, Option<&'l [u8]>) {
+fn split_key_value<'l>(
+    line: &'l [u8],
+    command: &ProduceCommand,
+) -> (Option<&'l [u8]>, Option<&'l [u8]>) {
     let separator = command
         .key_separator
         .as_deref()
         .unwrap_or_default()
         .as_bytes();
-    let place = match separator.is_empty() {
+    let position = match separator.is_empty() {
         true => None,
         false => line
             .windows(separator.len())
             .position(|window| window == separator),
     };
-    match place {
-        Some(place) => {
-            let (key, rest) = line.split_at(place);
+    match position {
+        Some(position) => {
+            let (key, rest) = line.split_at(position);
             let value = rest.get(separator.len()..).unwrap_or_default();
             (
                 Some(key),
@@ -163,6 +167,3 @@ fn split<'l>(line: &'l [u8], command: &ProduceCommand) -> (Option<&'l [u8]>, Opt
         None => (None, Some(line)),
     }
 }
-// RENAME all place position
-// RENAME all more has_more
-// RENAME all failed failure

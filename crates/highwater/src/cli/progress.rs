@@ -9,13 +9,10 @@ const UPDATE_INTERVAL: Duration = Duration::from_millis(250);
 #[derive(Debug)]
 pub(crate) struct Progress {
     verb: &'static str,
-    // RENAME since started_at
-    since: Instant,
-    // RENAME next next_update
-    next: Instant,
+    started_at: Instant,
+    next_update: Instant,
     shown: bool,
-    // RENAME terminal is_enabled
-    terminal: bool,
+    is_enabled: bool,
 }
 
 impl Progress {
@@ -26,18 +23,18 @@ impl Progress {
             io::stderr().is_terminal() && (verb == "sent" || !io::stdout().is_terminal());
         Self {
             verb,
-            since: now,
-            next: now + UPDATE_INTERVAL,
+            started_at: now,
+            next_update: now + UPDATE_INTERVAL,
             shown: false,
-            terminal,
+            is_enabled: terminal,
         }
     }
 
     /// Updates the progress line, at most once per interval.
     pub(crate) fn show(&mut self, records: u64, bytes: u64) {
         let now = Instant::now();
-        if self.terminal && now >= self.next {
-            self.next = now + UPDATE_INTERVAL;
+        if self.is_enabled && now >= self.next_update {
+            self.next_update = now + UPDATE_INTERVAL;
             self.shown = true;
             // A failure to show progress must not fail the command.
             let _ = write!(io::stderr(), "\r{}\x1b[K", self.line(records, bytes));
@@ -46,7 +43,7 @@ impl Progress {
 
     /// Prints the final totals if the progress line is enabled.
     pub(crate) fn finish(&self, records: u64, bytes: u64) {
-        if self.terminal {
+        if self.is_enabled {
             let start = if self.shown { "\r" } else { "" };
             let _ = writeln!(io::stderr(), "{start}{}\x1b[K", self.line(records, bytes));
         }
@@ -57,7 +54,7 @@ impl Progress {
         reason = "displayed with one decimal place"
     )]
     fn line(&self, records: u64, bytes: u64) -> String {
-        let seconds = self.since.elapsed().as_secs_f64().max(0.001);
+        let seconds = self.started_at.elapsed().as_secs_f64().max(0.001);
         let megabytes = bytes as f64 / 1e6;
         format!(
             "{} {records} records, {megabytes:.1} MB, {seconds:.1} s, {:.1} MB/s",

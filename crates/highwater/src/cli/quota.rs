@@ -17,9 +17,9 @@ pub(crate) fn run(
             let quotas = cluster.quotas()?.into_iter();
             let rows = quotas.map(|quota| {
                 let entity = format_entity(&quota.entity).into();
-                vec![entity, quota.key.into(), number(quota.value)]
+                vec![entity, quota.key.into(), number_to_json(quota.value)]
             });
-            output.listing(&["entity", "quota", "value"], rows.collect())
+            output.print_rows(&["entity", "quota", "value"], rows.collect())
         }
         QuotaCommand::Set {
             entity: EntityName(entity),
@@ -38,13 +38,13 @@ pub(crate) fn run(
             quotas,
         } => {
             let name = format_entity(entity);
-            let known = cluster.quotas()?;
-            let mut known = known
+            let existing = cluster.quotas()?;
+            let mut existing = existing
                 .iter()
-                .filter(|known| format_entity(&known.entity) == name);
-            if !known.any(|known| quotas.iter().any(|quota| quota.key() == known.key)) {
-                let why = format!("{name} has no such quota");
-                return Err(Failure::new(super::failure::REJECTED, why, ""));
+                .filter(|existing| format_entity(&existing.entity) == name);
+            if !existing.any(|existing| quotas.iter().any(|quota| quota.key() == existing.key)) {
+                let reason = format!("{name} has no such quota");
+                return Err(Failure::new(super::failure::REJECTED, reason, ""));
             }
             let changes = quotas.iter().map(|quota| QuotaChange {
                 key: quota.key(),
@@ -57,8 +57,7 @@ pub(crate) fn run(
 }
 
 /// Converts a quota value to JSON, as an integer if it is a whole number.
-// RENAME number number_to_json
-fn number(value: f64) -> Value {
+fn number_to_json(value: f64) -> Value {
     #[allow(clippy::cast_possible_truncation, reason = "the range is checked")]
     match value.fract() == 0.0 && value.abs() < 1e15 {
         true => (value as i64).into(),
@@ -77,5 +76,3 @@ fn format_entity(entity: &[EntityPart]) -> String {
     });
     parts.collect::<Vec<_>>().join(",")
 }
-// RENAME all why reason
-// RENAME all known existing

@@ -28,15 +28,15 @@ pub(crate) fn run(
     output: &Output,
 ) -> Result<(), Failure> {
     let topics = cluster.describe_topics(None)?;
-    let named = partition_names::partitions(&command.partitions, &topics)?;
+    let selected = partition_names::partitions(&command.partitions, &topics)?;
     if command.list {
-        return list(&named, cluster, &topics, output);
+        return list(&selected, cluster, &topics, output);
     }
     if command.cancel {
-        return cancel(&named, cluster, output);
+        return cancel(&selected, cluster, output);
     }
     let current = current_assignment(&topics);
-    let plan = plan(command, &named, &current, cluster)?;
+    let plan = plan(command, &selected, &current, cluster)?;
     let moves: Plan = plan
         .into_iter()
         .filter(|(name, replicas)| current.get(name) != Some(replicas))
@@ -55,58 +55,59 @@ pub(crate) fn run(
 
 /// Returns the current replicas of all partitions.
 fn current_assignment(topics: &[TopicState]) -> Plan {
-    let of = |topic: &TopicState| -> Vec<(PartitionName, Vec<i32>)> {
+    let assignment_of = |topic: &TopicState| -> Vec<(PartitionName, Vec<i32>)> {
         let replicas = topic.partitions.iter().map(|it| it.replicas.clone());
         partition_names::all(topic).zip(replicas).collect()
     };
-    topics.iter().flat_map(of).collect()
+    topics.iter().flat_map(assignment_of).collect()
 }
 
 /// Returns the target assignment, from the plan file or from the options.
 fn plan(
     command: &ReassignCommand,
-    named: &BTreeSet<PartitionName>,
+    selected: &BTreeSet<PartitionName>,
     current: &Plan,
     cluster: &mut Cluster,
 ) -> Result<Plan, Failure> {
     if let Some(file) = &command.plan {
-        let shown = file.display();
-        let advice = "Kafka's format is \
+        let path = file.display();
+        let remedy = "Kafka's format is \
                       {\"version\":1,\"partitions\":[{\"topic\":\"orders\",\"partition\":0,\"replicas\":[1,2,3]}]}; \
                       --dry-run writes one.";
-        let text = read_text(file).map_err(|error| {
-            Failure::new(USAGE, format!("cannot read {shown}: {error}"), advice)
-        })?;
+        let text = read_text(file)
+            .map_err(|error| Failure::new(USAGE, format!("cannot read {path}: {error}"), remedy))?;
         let plan = plan::from_json(&text)
-            .map_err(|reason| Failure::new(USAGE, format!("{shown} {reason}"), advice))?;
+            .map_err(|reason| Failure::new(USAGE, format!("{path} {reason}"), remedy))?;
         return match plan.keys().find(|name| !current.contains_key(name)) {
             None => Ok(plan),
             Some(name) => Err(Failure::new(
                 REJECTED,
-                format!("{shown} names {name}, which does not exist"),
+                format!("{path} names {name}, which does not exist"),
                 "`highwater topic list` shows the topics.",
             )),
         };
     }
-    let mine: Plan = current
+    let selected_assignment: Plan = current
         .iter()
-        .filter(|(name, _)| named.contains(name))
+        .filter(|(name, _)| selected.contains(name))
         .map(|(name, replicas)| (name.clone(), replicas.clone()))
         .collect();
     if !command.replicas.is_empty() {
         plan::check_replicas(&command.replicas)
             .map_err(|reason| Failure::usage(format!("--replicas {reason}")))?;
-        let names = mine.into_keys();
+        let names = selected_assignment.into_keys();
         return Ok(names.map(|name| (name, command.replicas.clone())).collect());
     }
-    let places = target_brokers(&command.brokers, cluster)?;
-    plan::assign_replicas(&mine, &places, command.replication_factor).map_err(|reason| {
-        Failure::new(
-            REJECTED,
-            reason,
-            "`highwater cluster describe` shows the brokers.",
-        )
-    })
+    let targets = target_brokers(&command.brokers, cluster)?;
+    plan::assign_replicas(&selected_assignment, &targets, command.replication_factor).map_err(
+        |reason| {
+            Failure::new(
+                REJECTED,
+                reason,
+                "`highwater cluster describe` shows the brokers.",
+            )
+        },
+    )
 }
 
 /// Looks up the racks of the given brokers. Fails if one of them is not running.
@@ -118,7 +119,7 @@ fn target_brokers(brokers: &[i32], cluster: &mut Cluster) -> Result<Vec<TargetBr
         .map(|member| (member.broker.id, member.broker.rack))
         .collect();
     let distinct: BTreeSet<i32> = brokers.iter().copied().collect();
-    let place = |broker: i32| match live.get(&broker) {
+    let to_target = |broker: i32| match live.get(&broker) {
         Some(rack) => Ok(TargetBroker {
             broker,
             rack: rack.clone(),
@@ -132,13 +133,13 @@ fn target_brokers(brokers: &[i32], cluster: &mut Cluster) -> Result<Vec<TargetBr
             "`highwater cluster describe` shows the brokers.",
         )),
     };
-    distinct.into_iter().map(place).collect()
+    distinct.into_iter().map(to_target).collect()
 }
 
 fn rows(moves: &Plan, current: &Plan) -> Vec<Vec<Value>> {
     let row = |(name, replicas): (&PartitionName, &Vec<i32>)| {
         let before = current.get(name).cloned().unwrap_or_default();
-        let only = |these: &[i32], those: &[i32]| -> Vec<i32> {
+        let difference = |these: &[i32], those: &[i32]| -> Vec<i32> {
             these
                 .iter()
                 .copied()
@@ -150,8 +151,8 @@ fn rows(moves: &Plan, current: &Plan) -> Vec<Vec<Value>> {
             name.index.into(),
             before.clone().into(),
             replicas.clone().into(),
-            only(replicas, &before).into(),
-            only(&before, replicas).into(),
+            difference(replicas, &before).into(),
+            difference(&before, replicas).into(),
         ]
     };
     moves.iter().map(row).collect()
@@ -171,10 +172,10 @@ const COLUMNS: [&str; 6] = [
 fn dry_run(moves: &Plan, current: &Plan, output: &Output) -> Result<(), Failure> {
     if !output.is_json() && io::stderr().is_terminal() {
         // The table is optional, so a write error is ignored.
-        let table = super::output::table(&COLUMNS, &rows(moves, current));
+        let table = super::output::format_table(&COLUMNS, &rows(moves, current));
         let _ = writeln!(io::stderr(), "{table}");
     }
-    output.object(&plan::to_json(moves))
+    output.print_json(&plan::to_json(moves))
 }
 
 fn start_reassignment(
@@ -184,18 +185,18 @@ fn start_reassignment(
     cluster: &mut Cluster,
     output: &Output,
 ) -> Result<(), Failure> {
-    let wanted = moves
+    let requested = moves
         .iter()
         .map(|(name, replicas)| (name.clone(), Some(replicas.clone())));
-    let results = cluster.reassign(&wanted.collect())?;
-    let (begun, failures) = split_results(results);
+    let results = cluster.reassign(&requested.collect())?;
+    let (started, failures) = split_results(results);
     let moves: Plan = moves
         .iter()
-        .filter(|(name, _)| begun.contains(name))
+        .filter(|(name, _)| started.contains(name))
         .map(|(name, replicas)| (name.clone(), replicas.clone()))
         .collect();
     if !moves.is_empty() && command.wait {
-        wait(&moves, cluster)?;
+        wait_for_completion(&moves, cluster)?;
     }
     if !moves.is_empty() {
         let before = moves.keys().filter_map(|name| current.get_key_value(name));
@@ -215,7 +216,7 @@ fn start_reassignment(
         });
         output.print_result(&sentence, &value)?;
     }
-    Failure::partial(moves.len(), failures)
+    Failure::combine(moves.len(), failures)
 }
 
 fn split_results(results: PartitionResults) -> (BTreeSet<PartitionName>, Vec<Failure>) {
@@ -233,19 +234,18 @@ fn split_results(results: PartitionResults) -> (BTreeSet<PartitionName>, Vec<Fai
 }
 
 /// Waits until the reassignments finish, and verifies that each partition has its target replicas.
-// RENAME wait wait_for_completion
-fn wait(moves: &Plan, cluster: &mut Cluster) -> Result<(), Failure> {
+fn wait_for_completion(moves: &Plan, cluster: &mut Cluster) -> Result<(), Failure> {
     let names: BTreeSet<PartitionName> = moves.keys().cloned().collect();
     let terminal = io::stderr().is_terminal();
     loop {
-        let left = cluster.reassignments(Some(&names))?.len();
+        let remaining = cluster.reassignments(Some(&names))?.len();
         if terminal {
             // A failure to show progress must not fail the command.
-            let done = moves.len().saturating_sub(left);
-            let end = if left == 0 { "\n" } else { "" };
+            let done = moves.len().saturating_sub(remaining);
+            let end = if remaining == 0 { "\n" } else { "" };
             let _ = write!(io::stderr(), "\rmoved {done} of {}\x1b[K{end}", moves.len());
         }
-        if left == 0 {
+        if remaining == 0 {
             break;
         }
         thread::sleep(POLL_INTERVAL);
@@ -253,16 +253,16 @@ fn wait(moves: &Plan, cluster: &mut Cluster) -> Result<(), Failure> {
     let topics: BTreeSet<&str> = names.iter().map(|name| name.topic.as_str()).collect();
     let topics: Vec<String> = topics.into_iter().map(str::to_owned).collect();
     let now = current_assignment(&cluster.describe_topics(Some(&topics))?);
-    let other: Vec<String> = moves
+    let mismatched: Vec<String> = moves
         .iter()
         .filter(|(name, replicas)| now.get(name) != Some(replicas))
         .map(|(name, _)| name.to_string())
         .collect();
-    match other.is_empty() {
+    match mismatched.is_empty() {
         true => Ok(()),
         false => Err(Failure::new(
             super::failure::FAILED,
-            format!("not on the requested brokers: {}", other.join(", ")),
+            format!("not on the requested brokers: {}", mismatched.join(", ")),
             "The reassignment was cancelled or changed in the meantime; `highwater topic \
              describe` shows the replicas.",
         )),
@@ -270,12 +270,12 @@ fn wait(moves: &Plan, cluster: &mut Cluster) -> Result<(), Failure> {
 }
 
 fn cancel(
-    named: &BTreeSet<PartitionName>,
+    selected: &BTreeSet<PartitionName>,
     cluster: &mut Cluster,
     output: &Output,
 ) -> Result<(), Failure> {
-    let some = (!named.is_empty()).then_some(named);
-    let ongoing = cluster.reassignments(some)?;
+    let filter = (!selected.is_empty()).then_some(selected);
+    let ongoing = cluster.reassignments(filter)?;
     let names: BTreeMap<PartitionName, Option<Vec<i32>>> = ongoing
         .into_iter()
         .map(|reassignment| (reassignment.partition, None))
@@ -290,25 +290,25 @@ fn cancel(
         code != Some(ErrorCode::NoReassignmentInProgress)
     });
     let (done, failures) = split_results(results);
-    let reported: Vec<String> = done.iter().map(ToString::to_string).collect();
+    let cancelled: Vec<String> = done.iter().map(ToString::to_string).collect();
     if !done.is_empty() || failures.is_empty() {
-        let sentence = match reported.is_empty() {
+        let sentence = match cancelled.is_empty() {
             true => "all reassignments finished before they could be cancelled".to_owned(),
-            false => format!("cancelled: {}", reported.join(", ")),
+            false => format!("cancelled: {}", cancelled.join(", ")),
         };
-        output.print_result(&sentence, &json!({"cancelled": reported}))?;
+        output.print_result(&sentence, &json!({"cancelled": cancelled}))?;
     }
-    Failure::partial(done.len(), failures)
+    Failure::combine(done.len(), failures)
 }
 
 fn list(
-    named: &BTreeSet<PartitionName>,
+    selected: &BTreeSet<PartitionName>,
     cluster: &mut Cluster,
     topics: &[TopicState],
     output: &Output,
 ) -> Result<(), Failure> {
-    let some = (!named.is_empty()).then_some(named);
-    let ongoing = cluster.reassignments(some)?;
+    let filter = (!selected.is_empty()).then_some(selected);
+    let ongoing = cluster.reassignments(filter)?;
     if ongoing.is_empty() && !output.is_json() {
         return output.print_result("nothing is being moved", &Value::Null);
     }
@@ -337,7 +337,7 @@ fn list(
         "removing",
         "copied",
     ];
-    output.listing(&columns, rows)
+    output.print_rows(&columns, rows)
 }
 
 /// Returns the size of the smallest new replica as a percentage of the leader's, or `None` if a
@@ -348,24 +348,13 @@ fn percent_copied(reassignment: &Reassignment, leader: i32, cluster: &mut Cluste
         let stored = cluster.stored_replica(broker, name).ok()?;
         Some(stored.map_or(0, |stored| stored.size_bytes))
     };
-    let whole = size(leader)?.max(1);
+    let leader_size = size(leader)?.max(1);
     let sizes: Option<Vec<i64>> = reassignment.adding.iter().map(|&it| size(it)).collect();
-    let least = sizes?.into_iter().min()?;
-    Some(least.saturating_mul(100).checked_div(whole)?.min(100))
+    let smallest = sizes?.into_iter().min()?;
+    Some(
+        smallest
+            .saturating_mul(100)
+            .checked_div(leader_size)?
+            .min(100),
+    )
 }
-// RENAME all named selected
-// RENAME all of assignment_of
-// RENAME all shown path
-// RENAME all mine selected_assignment
-// RENAME all places targets
-// RENAME all place to_target
-// RENAME all only difference
-// RENAME all wanted requested
-// RENAME all begun started
-// RENAME all other mismatched
-// RENAME all some filter
-// RENAME all reported cancelled
-// RENAME all whole leader_size
-// RENAME all least smallest
-// RENAME all left remaining
-// RENAME all advice remedy

@@ -26,8 +26,8 @@ pub(crate) fn run(command: &ServerCommand) -> Result<(), Failure> {
     log_start(&origin);
     let properties = read_with_overrides(&command.file, &command.overrides)?;
     let mut properties = resolve(&properties, &origin)?;
-    broker_id::generate(&mut properties)?;
-    let config = config(&properties, &origin)?;
+    broker_id::generate_if_missing(&mut properties)?;
+    let config = parse_config(&properties, &origin)?;
     wiring::run(config).map_err(Failure::failed)
 }
 
@@ -38,10 +38,10 @@ pub(super) fn log_start(origin: &str) {
 }
 
 pub(super) fn read(file: &Path) -> Result<Properties, Failure> {
-    let shown = file.display();
+    let path = file.display();
     let text = read_text(file).map_err(|error| read_failure(file, &error))?;
     Properties::parse(&text)
-        .map_err(|error| Failure::new(USAGE, format!("{shown}, {error}"), "Correct that line."))
+        .map_err(|error| Failure::new(USAGE, format!("{path}, {error}"), "Correct that line."))
 }
 
 /// Reads a properties file and applies `overrides`.
@@ -54,10 +54,9 @@ fn read_with_overrides(file: &Path, overrides: &[(String, String)]) -> Result<Pr
 }
 
 /// Gives config providers access to this process's files and environment variables.
-// RENAME Machine OsHostEnvironment
-pub(super) struct Machine;
+pub(super) struct OsHostEnvironment;
 
-impl HostEnvironment for Machine {
+impl HostEnvironment for OsHostEnvironment {
     fn file(&self, path: &Path) -> Result<String, String> {
         read_text(path).map_err(|error| error.to_string())
     }
@@ -75,10 +74,10 @@ impl HostEnvironment for Machine {
 /// reference cannot be resolved, continues with the unresolved values, so that the remaining errors
 /// are reported too.
 fn resolve_with_errors(properties: &Properties) -> AppliedJvmOptions {
-    match settings::resolve(properties, &Machine) {
-        Ok(resolved) => settings::apply_jvm_options(&resolved, &Machine),
+    match settings::resolve(properties, &OsHostEnvironment) {
+        Ok(resolved) => settings::apply_jvm_options(&resolved, &OsHostEnvironment),
         Err(errors) => {
-            let mut applied = settings::apply_jvm_options(properties, &Machine);
+            let mut applied = settings::apply_jvm_options(properties, &OsHostEnvironment);
             applied.errors.splice(..0, errors);
             applied
         }
@@ -87,7 +86,7 @@ fn resolve_with_errors(properties: &Properties) -> AppliedJvmOptions {
 
 /// Like [`resolve_with_errors`], but logs the warnings and fails on errors.
 pub(super) fn resolve(properties: &Properties, origin: &str) -> Result<Properties, Failure> {
-    finish(resolve_with_errors(properties), origin)
+    report_problems(resolve_with_errors(properties), origin)
 }
 
 /// Like [`resolve`], but leaves the references unresolved if one is invalid. Commands that only
@@ -96,13 +95,15 @@ pub(super) fn resolve_if_possible(
     properties: &Properties,
     origin: &str,
 ) -> Result<Properties, Failure> {
-    let resolved = settings::resolve(properties, &Machine);
+    let resolved = settings::resolve(properties, &OsHostEnvironment);
     let properties = resolved.as_ref().unwrap_or(properties);
-    finish(settings::apply_jvm_options(properties, &Machine), origin)
+    report_problems(
+        settings::apply_jvm_options(properties, &OsHostEnvironment),
+        origin,
+    )
 }
 
-// RENAME finish report_problems
-fn finish(applied: AppliedJvmOptions, origin: &str) -> Result<Properties, Failure> {
+fn report_problems(applied: AppliedJvmOptions, origin: &str) -> Result<Properties, Failure> {
     for warning in applied.warnings {
         tracing::warn!("{warning}");
     }
@@ -123,7 +124,7 @@ fn invalid_config(origin: &str, errors: &[ConfigError]) -> Failure {
 }
 
 fn read_failure(file: &Path, error: &Error) -> Failure {
-    let shown = file.display();
+    let path = file.display();
     let (reason, remedy) = match error.kind() {
         ErrorKind::NotFound => (
             "there is no such file".to_owned(),
@@ -142,12 +143,11 @@ fn read_failure(file: &Path, error: &Error) -> Failure {
         ),
         _ => (error.to_string(), String::new()),
     };
-    Failure::new(USAGE, format!("cannot read {shown}: {reason}"), remedy)
+    Failure::new(USAGE, format!("cannot read {path}: {reason}"), remedy)
 }
 
 /// Parses the properties. Reports all errors at once, and logs warnings such as ignored settings.
-// RENAME config parse_config
-pub(super) fn config(properties: &Properties, origin: &str) -> Result<BrokerConfig, Failure> {
+pub(super) fn parse_config(properties: &Properties, origin: &str) -> Result<BrokerConfig, Failure> {
     let ConfigReport {
         config,
         warnings,
@@ -163,8 +163,8 @@ pub(super) fn config(properties: &Properties, origin: &str) -> Result<BrokerConf
 /// log directories.
 fn check_settings(properties: &Properties) -> ConfigReport {
     let mut properties = properties.clone();
-    broker_id::add_stored(&mut properties);
-    voters::add_stored(&mut properties);
+    broker_id::apply_stored_id(&mut properties);
+    voters::apply_stored_voters(&mut properties);
     let host_name = wiring::host_name();
     let checked = BrokerConfig::check(&properties, &host_name);
     let config = checked.config.as_ref();
@@ -207,7 +207,7 @@ mod tests {
             );
             let properties = Properties::parse(&text).expect("well formed");
             assert_eq!(
-                settings::resolve(&properties, &Machine).is_ok(),
+                settings::resolve(&properties, &OsHostEnvironment).is_ok(),
                 is_allowed,
                 "{link}"
             );
@@ -224,4 +224,3 @@ mod tests {
         resolve_if_possible(&properties, "file").expect("accepted");
     }
 }
-// RENAME all shown path

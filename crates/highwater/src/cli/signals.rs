@@ -25,7 +25,7 @@ impl StopSignal {
     /// group.
     pub(crate) fn listen() -> Self {
         let stop = Self::default();
-        let asked = Arc::clone(&stop.requested);
+        let requested = Arc::clone(&stop.requested);
         thread::spawn(move || {
             let runtime = tokio::runtime::Builder::new_current_thread()
                 .enable_all()
@@ -38,7 +38,7 @@ impl StopSignal {
                     if ExitReason::wait_for_signal().await.is_err() {
                         return;
                     }
-                    if asked.swap(true, Ordering::Relaxed) {
+                    if requested.swap(true, Ordering::Relaxed) {
                         std::process::exit(130);
                     }
                     tokio::time::sleep(DUPLICATE_SIGNAL_WINDOW).await;
@@ -60,8 +60,8 @@ pub(crate) fn stop_with_parent(parent: u32) -> bool {
     use rustix::process::{Signal, getppid, set_parent_process_death_signal};
     // If this fails, the process merely outlives its parent and can still be stopped with a signal.
     let _ = set_parent_process_death_signal(Some(Signal::TERM));
-    let present = getppid().map(rustix::process::Pid::as_raw_nonzero);
-    present.is_some_and(|present| u32::try_from(present.get()) == Ok(parent))
+    let current_parent = getppid().map(rustix::process::Pid::as_raw_nonzero);
+    current_parent.is_some_and(|current_parent| u32::try_from(current_parent.get()) == Ok(parent))
 }
 
 /// Replaces this process with a program that is terminated when the parent exits. The program runs
@@ -75,5 +75,3 @@ pub(crate) fn run_with_parent(command: &WithParentCommand) -> Result<(), Failure
     let mut program = std::process::Command::new(&command.program);
     Err(program.args(&command.arguments).exec().into())
 }
-// RENAME all asked requested
-// RENAME all present current_parent

@@ -45,9 +45,9 @@ pub(crate) fn run(
             dry_run,
         } => {
             cluster.create_partitions(name, *count, config::change_mode(*dry_run))?;
-            let how = if *dry_run { "would have" } else { "has" };
+            let verb = if *dry_run { "would have" } else { "has" };
             let value = json!({"topic": name, "partitions": count, "dry_run": dry_run});
-            output.print_result(&format!("topic {name} {how} {count} partitions"), &value)
+            output.print_result(&format!("topic {name} {verb} {count} partitions"), &value)
         }
         TopicCommand::Config {
             name,
@@ -57,7 +57,7 @@ pub(crate) fn run(
         } => {
             let resource = Resource::Topic(name.clone());
             if set.is_empty() && delete.is_empty() {
-                let detail = config::Detail {
+                let detail = config::DescribeOptions {
                     defaults: *all,
                     documentation: false,
                 };
@@ -85,14 +85,14 @@ fn create(
             partitions,
             replication_factor: replicas,
         }) => {
-            let how = if topic.validate_only {
+            let verb = if topic.validate_only {
                 "can be created"
             } else {
                 "created"
             };
             output.print_result(
                 &format!(
-                    "topic {name} {how}: {}, {} each",
+                    "topic {name} {verb}: {}, {} each",
                     humanize::count(usize::try_from(partitions).unwrap_or(0), "partition"),
                     humanize::count(usize::try_from(replicas).unwrap_or(0), "replica"),
                 ),
@@ -130,7 +130,7 @@ fn list(internal: bool, cluster: &mut Cluster, output: &Output) -> Result<(), Fa
                 health_summary(topic).into(),
             ]
         });
-    output.listing(
+    output.print_rows(
         &["name", "partitions", "replicas", "health"],
         rows.collect(),
     )
@@ -138,18 +138,18 @@ fn list(internal: bool, cluster: &mut Cluster, output: &Output) -> Result<(), Fa
 
 /// Returns the `health` column of `topic list`.
 fn health_summary(topic: &TopicState) -> String {
-    let count = |wrong: fn(&PartitionState) -> bool| {
+    let count = |predicate: fn(&PartitionState) -> bool| {
         topic
             .partitions
             .iter()
-            .filter(|partition| wrong(partition))
+            .filter(|partition| predicate(partition))
             .count()
     };
     let leaderless = count(|partition| partition.leader < 0);
-    let behind = count(|partition| partition.in_sync.len() < partition.replicas.len());
-    match (leaderless, behind) {
+    let under_replicated = count(|partition| partition.in_sync.len() < partition.replicas.len());
+    match (leaderless, under_replicated) {
         (0, 0) => "good".to_owned(),
-        (0, behind) => format!("{behind} under-replicated"),
+        (0, under_replicated) => format!("{under_replicated} under-replicated"),
         (leaderless, _) => format!("{leaderless} without a leader"),
     }
 }
@@ -171,15 +171,11 @@ fn delete(
         }
     }
     if !done.is_empty() {
-        let shown: Vec<&str> = done.iter().map(|name| name.as_str()).collect();
+        let deleted_names: Vec<&str> = done.iter().map(|name| name.as_str()).collect();
         output.print_result(
-            &format!("deleted {}", shown.join(", ")),
+            &format!("deleted {}", deleted_names.join(", ")),
             &json!({"deleted": done}),
         )?;
     }
-    Failure::partial(done.len(), failures)
+    Failure::combine(done.len(), failures)
 }
-// RENAME all how verb
-// RENAME all wrong predicate
-// RENAME all behind under_replicated
-// RENAME all shown deleted_names

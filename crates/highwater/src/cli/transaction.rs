@@ -37,7 +37,7 @@ pub(crate) fn run(
                 "partitions",
                 "coordinator",
             ];
-            output.listing(&columns, rows.collect())
+            output.print_rows(&columns, rows.collect())
         }
         TransactionCommand::Describe { name } => describe(name, cluster, output),
         TransactionCommand::Abort { name } => {
@@ -78,10 +78,16 @@ fn describe(name: &str, cluster: &mut Cluster, output: &Output) -> Result<(), Fa
     ];
     let mut rows = Vec::new();
     for PartitionName { topic, index } in &transaction.partitions {
-        rows.push(row(cluster, &transaction, &committed, topic, *index)?);
+        rows.push(partition_row(
+            cluster,
+            &transaction,
+            &committed,
+            topic,
+            *index,
+        )?);
     }
     if output.is_json() {
-        return output.object(&json!({
+        return output.print_json(&json!({
             "transaction": name,
             "state": transaction.state,
             "open_seconds": open_seconds(&transaction),
@@ -89,7 +95,7 @@ fn describe(name: &str, cluster: &mut Cluster, output: &Output) -> Result<(), Fa
             "producer_id": transaction.producer_id,
             "producer_epoch": transaction.producer_epoch,
             "coordinator": transaction.coordinator,
-            "partitions": output::objects(&columns, rows),
+            "partitions": output::rows_to_objects(&columns, rows),
         }));
     }
     let open = match open_seconds(&transaction) {
@@ -107,14 +113,13 @@ fn describe(name: &str, cluster: &mut Cluster, output: &Output) -> Result<(), Fa
         transaction.coordinator
     );
     if !rows.is_empty() {
-        text.push_str(&output::table(&columns, &rows));
+        text.push_str(&output::format_table(&columns, &rows));
     }
-    output::text(&text)
+    output::print_text(&text)
 }
 
 /// Returns the table row that shows how the transaction blocks consumers of one partition.
-// RENAME row partition_row
-fn row(
+fn partition_row(
     cluster: &mut Cluster,
     transaction: &TransactionState,
     committed: &CommittedOffsets,
@@ -123,10 +128,14 @@ fn row(
 ) -> Result<Vec<Value>, Failure> {
     let ends = cluster.readable_offsets(topic, partition)?;
     let first = cluster.transaction_start(topic, partition, transaction.producer_id)?;
-    let holds = first.is_some_and(|first| first == ends.stable);
-    let back = if holds { ends.end - ends.stable } else { 0 };
-    let waiting = match holds {
-        true => groups_at(committed, topic, partition, ends.stable),
+    let blocks_consumers = first.is_some_and(|first| first == ends.stable);
+    let blocked_records = if blocks_consumers {
+        ends.end - ends.stable
+    } else {
+        0
+    };
+    let waiting = match blocks_consumers {
+        true => groups_committed_at(committed, topic, partition, ends.stable),
         false => Vec::new(),
     };
     Ok(vec![
@@ -135,14 +144,13 @@ fn row(
         first.map_or(Value::Null, Value::from),
         ends.stable.into(),
         ends.end.into(),
-        back.into(),
+        blocked_records.into(),
         waiting.into(),
     ])
 }
 
 /// Returns the groups whose committed offset in the partition equals `offset`.
-// RENAME groups_at groups_committed_at
-fn groups_at(
+fn groups_committed_at(
     committed: &CommittedOffsets,
     topic: &str,
     partition: i32,
@@ -155,5 +163,3 @@ fn groups_at(
     });
     waiting.map(|(group, _)| group.clone()).collect()
 }
-// RENAME all holds blocks_consumers
-// RENAME all back blocked_records

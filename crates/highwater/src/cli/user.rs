@@ -25,7 +25,7 @@ pub(crate) fn run(
                 let mechanism = mechanism_name(user.mechanism);
                 vec![user.name.into(), mechanism, user.iterations.into()]
             });
-            output.listing(&["user", "mechanism", "iterations"], rows.collect())
+            output.print_rows(&["user", "mechanism", "iterations"], rows.collect())
         }
         UserCommand::Add { name, mechanism } => {
             let hash = match mechanism {
@@ -37,8 +37,8 @@ pub(crate) fn run(
         }
         UserCommand::Remove { name } => {
             let users = cluster.users()?.into_iter();
-            let own = users.filter(|user| user.name == *name);
-            let mechanisms: Vec<i8> = own.map(|user| user.mechanism).collect();
+            let credentials = users.filter(|user| user.name == *name);
+            let mechanisms: Vec<i8> = credentials.map(|user| user.mechanism).collect();
             if mechanisms.is_empty() {
                 let reason = format!("there is no such user: {name}");
                 return Err(Failure::new(super::failure::REJECTED, reason, ""));
@@ -82,4 +82,3 @@ fn mechanism_name(number: i8) -> Value {
         None => format!("unknown ({number})").into(),
     }
 }
-// RENAME all own credentials

@@ -14,20 +14,22 @@ const DIRECTORY_SETTINGS: [&str; 3] = ["metadata.log.dir", "log.dirs", "log.dir"
 
 /// Sets `controller.quorum.voters` from the metadata log directory if the file does not set it. A
 /// single voter does not need the setting, so it is left unset in that case.
-// RENAME add_stored apply_stored_voters
-pub(super) fn add_stored(properties: &mut Properties) {
+pub(super) fn apply_stored_voters(properties: &mut Properties) {
     let text = |key: &str| properties.get(key).map_or("", str::trim);
     let mut roles = text("process.roles").split(',');
     let is_controller = roles.any(|role| role.trim() == "controller");
     if !is_controller || text(BOOTSTRAP).is_empty() || !text(VOTERS).is_empty() {
         return;
     }
-    let named = DIRECTORY_SETTINGS
+    let configured = DIRECTORY_SETTINGS
         .into_iter()
         .map(text)
         .find(|it| !it.is_empty());
     let default = || broker_setting("log.dir").and_then(|setting| setting.default);
-    let Some(first) = named.or_else(default).and_then(|it| it.split(',').next()) else {
+    let Some(first) = configured
+        .or_else(default)
+        .and_then(|it| it.split(',').next())
+    else {
         return;
     };
     let directory = Path::new(first.trim()).join("__cluster_metadata-0");
@@ -90,11 +92,12 @@ mod tests {
             batch.append(Timestamp(1), Some(&key), Some(&value), &[]);
             fs::write(log.join(name), batch.build()).expect("written");
         };
-        let read = |more: &str| {
+        let read = |extra_settings: &str| {
             let path = dir.path().display();
-            let text = format!("process.roles=controller\nlog.dirs={path},/other\n{more}");
+            let text =
+                format!("process.roles=controller\nlog.dirs={path},/other\n{extra_settings}");
             let mut properties = Properties::parse(&text).expect("properties");
-            add_stored(&mut properties);
+            apply_stored_voters(&mut properties);
             properties.get(VOTERS).map(str::to_owned)
         };
         let bootstrap = "controller.quorum.bootstrap.servers=host1:9093,host2:9093\n";
@@ -110,9 +113,7 @@ mod tests {
         let three = format!("{two},3@host3:9093");
         assert_eq!(read(bootstrap), Some(three));
         // The setting in the file takes precedence.
-        let named = format!("{bootstrap}{VOTERS}=7@host7:9093\n");
-        assert_eq!(read(&named).as_deref(), Some("7@host7:9093"));
+        let configured = format!("{bootstrap}{VOTERS}=7@host7:9093\n");
+        assert_eq!(read(&configured).as_deref(), Some("7@host7:9093"));
     }
 }
-// RENAME all named configured
-// RENAME all more extra_settings

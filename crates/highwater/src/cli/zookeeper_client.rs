@@ -31,10 +31,8 @@ fn error_message(error: Option<&ZookeeperError>) -> String {
 struct SessionStatus {
     /// The negotiated session timeout, or `None` while disconnected.
     connected: Option<Duration>,
-    // RENAME failed failure
-    failed: Option<String>,
-    // RENAME done results
-    done: BTreeMap<u64, Outcome>,
+    failure: Option<String>,
+    results: BTreeMap<u64, Outcome>,
 }
 
 /// Stores events and wakes the waiting thread.
@@ -53,28 +51,27 @@ impl EventCollector {
 
     fn wait(
         &self,
-        limit: Duration,
+        timeout: Duration,
         until: impl Fn(&SessionStatus) -> bool,
     ) -> Result<MutexGuard<'_, SessionStatus>, String> {
-        let end = Instant::now() + limit;
-        let mut reported = self.lock();
+        let end = Instant::now() + timeout;
+        let mut status = self.lock();
         loop {
-            if let Some(why) = &reported.failed {
-                return Err(why.clone());
+            if let Some(reason) = &status.failure {
+                return Err(reason.clone());
             }
-            if until(&reported) {
-                return Ok(reported);
+            if until(&status) {
+                return Ok(status);
             }
-            let left = end.saturating_duration_since(Instant::now());
-            if left.is_zero() {
+            let remaining = end.saturating_duration_since(Instant::now());
+            if remaining.is_zero() {
                 return Err(format!(
                     "no server in zookeeper.connect responded within {} s",
-                    limit.as_secs()
+                    timeout.as_secs()
                 ));
             }
-            let waited = self.changed.wait_timeout(reported, left);
-            reported =
-                waited.map_or_else(|poisoned| poisoned.into_inner().0, |(reported, _)| reported);
+            let waited = self.changed.wait_timeout(status, remaining);
+            status = waited.map_or_else(|poisoned| poisoned.into_inner().0, |(status, _)| status);
         }
     }
 }
@@ -92,18 +89,18 @@ impl Node for EventCollector {
     }
 
     fn on(&self, _: Now, event: Event, out: &mut Vec<Output>) {
-        let mut reported = self.lock();
+        let mut status = self.lock();
         match event {
             Event::Zookeeper(ZookeeperEvent::Session(_, state)) => match state {
-                SessionState::Connected { timeout, .. } => reported.connected = Some(timeout),
-                SessionState::Disconnected { .. } => reported.connected = None,
+                SessionState::Connected { timeout, .. } => status.connected = Some(timeout),
+                SessionState::Disconnected { .. } => status.connected = None,
                 SessionState::Expired => {
-                    reported.failed = Some("the session has expired".to_owned())
+                    status.failure = Some("the session has expired".to_owned())
                 }
-                SessionState::Failed(why) => reported.failed = Some(why),
+                SessionState::Failed(reason) => status.failure = Some(reason),
             },
             Event::Zookeeper(ZookeeperEvent::Done(id, result)) => {
-                reported.done.insert(id.0, result);
+                status.results.insert(id.0, result);
             }
             Event::Stop => out.push(Output::Stopped),
             _ => {}
@@ -128,7 +125,7 @@ impl ZookeeperClient {
     /// Opens a session and waits until it is connected.
     pub(crate) fn connect(
         config: &settings::ZookeeperConfig,
-        limit: Duration,
+        timeout: Duration,
     ) -> Result<Self, String> {
         let listener = Arc::new(EventCollector::default());
         let hosted = HostedNodeSpec {
@@ -146,14 +143,14 @@ impl ZookeeperClient {
             ZookeeperRequest::Open(SessionNumber(1), node::zookeeper_client_settings(config));
         driver.execute(0, vec![Output::Zookeeper(open)]);
         let connected = listener
-            .wait(limit, |reported| reported.connected.is_some())?
+            .wait(timeout, |status| status.connected.is_some())?
             .connected;
         Ok(Self {
             driver,
             listener,
             chroot: config.chroot.clone(),
             session_timeout: connected.unwrap_or(config.session_timeout),
-            request_timeout: limit,
+            request_timeout: timeout,
             last_operation_id: 0,
         })
     }
@@ -179,10 +176,10 @@ impl ZookeeperClient {
             let requests: Vec<Output> = requests.collect();
             let count = requests.len();
             self.driver.execute(0, requests);
-            let mut reported = self.listener.wait(self.request_timeout, |reported| {
-                reported.done.len() >= count
-            })?;
-            let done = std::mem::take(&mut reported.done);
+            let mut status = self
+                .listener
+                .wait(self.request_timeout, |status| status.results.len() >= count)?;
+            let done = std::mem::take(&mut status.results);
             outcomes.extend(
                 (first..=self.last_operation_id).map(|id| match done.get(&id) {
                     Some(outcome) => outcome.clone(),
@@ -203,13 +200,13 @@ impl ZookeeperClient {
                 ("", "") => "/".to_owned(),
                 (chroot, path) => format!("{chroot}{path}"),
             };
-            let asked = level.iter().map(path);
-            let asked =
-                asked.flat_map(|path| [Operation::Get(path.clone()), Operation::Children(path)]);
-            let answers = self.execute(asked.collect())?;
-            let mut below = Vec::new();
-            for (path, answers) in level.iter().zip(answers.chunks(2)) {
-                match answers {
+            let operations = level.iter().map(path);
+            let operations = operations
+                .flat_map(|path| [Operation::Get(path.clone()), Operation::Children(path)]);
+            let responses = self.execute(operations.collect())?;
+            let mut children = Vec::new();
+            for (path, responses) in level.iter().zip(responses.chunks(2)) {
+                match responses {
                     [
                         Ok(OperationResponse::Node(data, stat)),
                         Ok(OperationResponse::Children(names)),
@@ -218,7 +215,7 @@ impl ZookeeperClient {
                         let names = names
                             .iter()
                             .filter(|name| !path.is_empty() || *name != "zookeeper");
-                        below.extend(names.map(|name| format!("{path}/{name}")));
+                        children.extend(names.map(|name| format!("{path}/{name}")));
                         tree.insert(path.clone(), (data.clone(), *stat));
                     }
                     [Err(ZookeeperError::NoNode), ..] | [_, Err(ZookeeperError::NoNode)]
@@ -232,7 +229,7 @@ impl ZookeeperClient {
                     // The znode was deleted during the traversal.
                     [Err(ZookeeperError::NoNode), ..] | [_, Err(ZookeeperError::NoNode)] => {}
                     other => {
-                        let error = other.iter().find_map(|answer| answer.as_ref().err());
+                        let error = other.iter().find_map(|response| response.as_ref().err());
                         return Err(format!(
                             "the znode {path} cannot be read: {}",
                             error_message(error)
@@ -240,7 +237,7 @@ impl ZookeeperClient {
                     }
                 }
             }
-            level = below;
+            level = children;
         }
         tree.remove("");
         Ok(tree)
@@ -251,8 +248,8 @@ impl ZookeeperClient {
         for write in &mut writes {
             write.prepend_chroot(&self.chroot);
         }
-        let answers = self.execute(vec![Operation::Write(writes)])?;
-        match answers.into_iter().next() {
+        let responses = self.execute(vec![Operation::Write(writes)])?;
+        match responses.into_iter().next() {
             Some(Ok(_)) => Ok(()),
             Some(Err(error)) => Err(error.to_string()),
             None => Err("ZooKeeper sent no response".to_owned()),
@@ -261,12 +258,11 @@ impl ZookeeperClient {
 
     /// Returns a unique sequence number. As in Kafka, it is the version of `/brokers/seqid`, which
     /// each call increments.
-    // RENAME local below with_chroot
     pub(crate) fn generate_broker_id(&mut self) -> Result<i32, String> {
-        let below = |path: &str| format!("{}{path}", self.chroot);
-        let path = below("/brokers/seqid");
-        let marks =
-            ["/controller_epoch", "/highwater/commit"].map(|mark| Operation::Get(below(mark)));
+        let with_chroot = |path: &str| format!("{}{path}", self.chroot);
+        let path = with_chroot("/brokers/seqid");
+        let marker_reads = ["/controller_epoch", "/highwater/commit"]
+            .map(|znode| Operation::Get(with_chroot(znode)));
         let create = |path: &str| {
             Operation::Write(vec![Write::Create {
                 path: path.to_owned(),
@@ -277,10 +273,11 @@ impl ZookeeperClient {
         let ends = path.match_indices('/').skip(1).map(|(end, _)| end);
         let paths = ends.chain([path.len()]).filter_map(|end| path.get(..end));
         let creations: Vec<Operation> = paths.map(create).collect();
-        if let [Ok(_), Err(ZookeeperError::NoNode)] = self.execute(marks.into())?.as_slice() {
-            let why = "zookeeper.connect points at the znodes of a Kafka cluster; stop all of its \
-                       brokers and run `highwater cluster import-zookeeper` first";
-            return Err(why.to_owned());
+        if let [Ok(_), Err(ZookeeperError::NoNode)] = self.execute(marker_reads.into())?.as_slice()
+        {
+            let reason = "zookeeper.connect points at the znodes of a Kafka cluster; stop all of \
+                 its brokers and run `highwater cluster import-zookeeper` first";
+            return Err(reason.to_owned());
         }
         // Creating a znode that already exists fails, which is harmless.
         self.execute(creations)?;
@@ -295,7 +292,7 @@ impl ZookeeperClient {
                 Ok(stat.version)
             }
             other => {
-                let error = other.as_ref().and_then(|answer| answer.as_ref().err());
+                let error = other.as_ref().and_then(|response| response.as_ref().err());
                 Err(format!(
                     "/brokers/seqid cannot be written: {}",
                     error_message(error)
@@ -311,13 +308,3 @@ impl ZookeeperClient {
         self.driver.stop(Duration::from_secs(2));
     }
 }
-// RENAME all reported status
-// RENAME all why reason
-// RENAME all limit timeout
-// RENAME all asked operations
-// RENAME all answers responses
-// RENAME all answer response
-// RENAME all below children
-// RENAME all marks marker_reads
-// RENAME all mark znode
-// RENAME all left remaining

@@ -29,16 +29,15 @@ pub(crate) fn validate(config: &TlsConfig) -> Result<(), String> {
 
 /// The expiry of each listener's certificate, in Unix seconds.
 #[derive(Clone, Default)]
-// RENAME Expiries CertificateExpiries
-pub(crate) struct Expiries(Arc<Mutex<BTreeMap<String, u64>>>);
+pub(crate) struct CertificateExpiries(Arc<Mutex<BTreeMap<String, u64>>>);
 
-impl Expiries {
+impl CertificateExpiries {
     fn lock(&self) -> MutexGuard<'_, BTreeMap<String, u64>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn update(&self, listener: &str, rules: &TlsConfigs) {
-        if let Some(expiry) = rules.expires_at {
+    fn update(&self, listener: &str, configs: &TlsConfigs) {
+        if let Some(expiry) = configs.expires_at {
             self.lock().insert(listener.to_owned(), expiry);
         }
     }
@@ -56,7 +55,7 @@ impl Expiries {
 /// The TLS state of all listeners of a node.
 pub(crate) struct Certificates {
     listeners: BTreeMap<String, ListenerTls>,
-    pub(crate) expiries: Expiries,
+    pub(crate) expiries: CertificateExpiries,
 }
 
 /// The settings and stores that a listener uses.
@@ -94,20 +93,20 @@ impl Certificates {
     /// because dynamic settings may override `node`. Controller listeners cannot wait for the
     /// metadata.
     pub(crate) fn open(node: &BrokerConfig) -> Result<Self, String> {
-        let (mut listeners, expiries) = (BTreeMap::new(), Expiries::default());
+        let (mut listeners, expiries) = (BTreeMap::new(), CertificateExpiries::default());
         for (name, config) in &node.tls {
-            let (stores, rules) = rules::load(config)
+            let (stores, configs) = rules::load(config)
                 .map_err(|reason| format!("TLS of listener {name}: {reason}"))?;
-            expiries.update(name, &rules);
-            let of_listener = ListenerTls {
+            expiries.update(name, &configs);
+            let listener_tls = ListenerTls {
                 loaded: Mutex::new(LoadedStores::new(config, stores)),
-                server: rules.server.map(ReloadableTls::new),
-                client: rules.client.map(ReloadableTls::new),
+                server: configs.server.map(ReloadableTls::new),
+                client: configs.client.map(ReloadableTls::new),
             };
             if node.roles.broker && !node.controller_listener_names.contains(name) {
-                of_listener.set_admission(Admission::Pending);
+                listener_tls.set_admission(Admission::Pending);
             }
-            listeners.insert(name.clone(), of_listener);
+            listeners.insert(name.clone(), listener_tls);
         }
         Ok(Self {
             listeners,
@@ -150,9 +149,9 @@ impl Certificates {
         };
         let current = listener.snapshot();
         if reload || current.is_closed || current.config != *config {
-            let (stores, rules) = rules::load(config)?;
+            let (stores, configs) = rules::load(config)?;
             let mut loaded = listener.loaded();
-            listener.activate(name, rules, &self.expiries);
+            listener.activate(name, configs, &self.expiries);
             *loaded = LoadedStores::new(config, stores);
             log_new_certificates(name);
         }
@@ -190,15 +189,15 @@ impl ListenerTls {
         Arc::clone(&self.loaded())
     }
 
-    fn reload_changed_files(&self, name: &str, expiries: &Expiries) {
+    fn reload_changed_files(&self, name: &str, expiries: &CertificateExpiries) {
         let before = self.snapshot();
         let mut next = LoadedStores::clone(&before);
         next.errors.clear();
-        let mut new_rules = None;
+        let mut new_configs = None;
         for store in Store::RELOAD_ORDER {
             if next.stores.is_outdated(store, &next.config) {
                 match rules::reload(&next.config, &next.stores, store) {
-                    Ok((stores, rules)) => (next.stores, new_rules) = (stores, Some(rules)),
+                    Ok((stores, configs)) => (next.stores, new_configs) = (stores, Some(configs)),
                     Err(reason) => next.errors.push(reason),
                 }
             }
@@ -208,8 +207,8 @@ impl ListenerTls {
             // A dynamic change was applied in the meantime.
             return;
         }
-        if let Some(rules) = new_rules {
-            self.activate(name, rules, expiries);
+        if let Some(configs) = new_configs {
+            self.activate(name, configs, expiries);
             if next.errors.is_empty() {
                 log_new_certificates(name);
             } else {
@@ -236,14 +235,13 @@ impl ListenerTls {
     }
 
     /// Uses `new` for new connections. The caller holds the lock on `loaded`.
-    // RENAME local rules current
-    fn activate(&self, name: &str, new: TlsConfigs, expiries: &Expiries) {
+    fn activate(&self, name: &str, new: TlsConfigs, expiries: &CertificateExpiries) {
         expiries.update(name, &new);
-        if let (Some(rules), Some(server)) = (&self.server, new.server) {
-            rules.replace(server);
+        if let (Some(current), Some(server)) = (&self.server, new.server) {
+            current.replace(server);
         }
-        if let (Some(rules), Some(client)) = (&self.client, new.client) {
-            rules.replace(client);
+        if let (Some(current), Some(client)) = (&self.client, new.client) {
+            current.replace(client);
         }
     }
 }
@@ -256,14 +254,14 @@ mod tests {
     fn metric_reports_days_until_certificate_expiry() {
         let now = SystemTime::now().duration_since(UNIX_EPOCH);
         let now = now.expect("after 1970").as_secs();
-        let expiries = Expiries::default();
+        let expiries = CertificateExpiries::default();
         for (listener, hours) in [("CLIENTS", 10 * 24 + 12), ("INSIDE", 0)] {
-            let rules = TlsConfigs {
+            let configs = TlsConfigs {
                 server: None,
                 client: None,
                 expires_at: Some(now + hours * 60 * 60),
             };
-            expiries.update(listener, &rules);
+            expiries.update(listener, &configs);
         }
         let mut text = Exposition::default();
         expiries.expose(&mut text);
@@ -274,6 +272,3 @@ mod tests {
         }
     }
 }
-// RENAME all of_listener listener_tls
-// RENAME all rules configs
-// RENAME all new_rules new_configs

@@ -19,7 +19,7 @@ use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 use tokio::task::JoinHandle;
 
-use crate::server::certificates::Expiries;
+use crate::server::certificates::CertificateExpiries;
 use crate::server::process::ProcessMetrics;
 use crate::server::request_metrics::RequestMetrics;
 use crate::server::wiring::bind_error_message;
@@ -37,7 +37,7 @@ pub(crate) struct MetricSources {
     pub(crate) broker: Option<Arc<Broker>>,
     pub(crate) controller: Option<Arc<Controller>>,
     pub(crate) requests: Arc<RequestMetrics>,
-    pub(crate) certificates: Expiries,
+    pub(crate) certificates: CertificateExpiries,
 }
 
 impl MetricSources {
@@ -83,7 +83,6 @@ pub(crate) fn serve(listener: TcpListener, sources: MetricSources) -> io::Result
     Ok(address)
 }
 
-// RENAME local reported shared_sources
 async fn accept(listener: TcpListener, sources: Arc<(MetricSources, ProcessMetrics)>) {
     let listener = match tokio::net::TcpListener::from_std(listener) {
         Ok(listener) => listener,
@@ -108,11 +107,14 @@ async fn accept(listener: TcpListener, sources: Arc<(MetricSources, ProcessMetri
         {
             oldest.abort();
         }
-        let reported = Arc::clone(&sources);
+        let shared_sources = Arc::clone(&sources);
         connections.push_back(tokio::spawn(async move {
             // An error or a timeout affects only this client.
-            let _ =
-                tokio::time::timeout(CONNECTION_TIMEOUT, serve_connection(stream, &reported)).await;
+            let _ = tokio::time::timeout(
+                CONNECTION_TIMEOUT,
+                serve_connection(stream, &shared_sources),
+            )
+            .await;
         }));
         // Lets the connection start before a burst of later ones can evict it.
         tokio::task::yield_now().await;
@@ -131,7 +133,7 @@ async fn serve_connection(
             read => head.extend_from_slice(part.get(..read).unwrap_or_default()),
         }
     }
-    let response = respond(&head, || sources.render(process));
+    let response = handle_request(&head, || sources.render(process));
     stream.write_all(&response).await?;
     stream.shutdown().await
 }
@@ -141,8 +143,7 @@ fn is_complete(head: &[u8]) -> bool {
 }
 
 /// Returns the response for a request head. Only the request line is interpreted.
-// RENAME respond handle_request
-fn respond(head: &[u8], metrics: impl FnOnce() -> String) -> Vec<u8> {
+fn handle_request(head: &[u8], metrics: impl FnOnce() -> String) -> Vec<u8> {
     let line = head.split(|byte| *byte == b'\r').next().unwrap_or_default();
     let line = std::str::from_utf8(line).unwrap_or_default();
     let words: Vec<&str> = line.split(' ').collect();
@@ -187,17 +188,17 @@ mod tests {
     use super::*;
 
     fn response_to(request: &str) -> String {
-        let response = respond(request.as_bytes(), || "up 1\n".to_owned());
+        let response = handle_request(request.as_bytes(), || "up 1\n".to_owned());
         String::from_utf8(response).expect("text")
     }
 
     #[test]
     fn metrics_are_served_only_at_metrics_path() {
-        let reported = response_to("GET /metrics?x=1 HTTP/1.1\r\nHost: h\r\n\r\n");
+        let response = response_to("GET /metrics?x=1 HTTP/1.1\r\nHost: h\r\n\r\n");
         assert!(
-            reported.starts_with("HTTP/1.1 200 OK\r\n") && reported.ends_with("\r\n\r\nup 1\n")
+            response.starts_with("HTTP/1.1 200 OK\r\n") && response.ends_with("\r\n\r\nup 1\n")
         );
-        assert!(reported.contains("Content-Length: 5\r\n"), "{reported}");
+        assert!(response.contains("Content-Length: 5\r\n"), "{response}");
         let head = response_to("HEAD /metrics HTTP/1.1\r\n\r\n");
         assert!(head.contains("Content-Length: 5\r\n") && head.ends_with("\r\n\r\n"));
         assert!(response_to("GET /metricsx HTTP/1.1\r\n\r\n").starts_with("HTTP/1.1 404 "));
@@ -219,7 +220,7 @@ mod tests {
             broker: None,
             controller: None,
             requests: Arc::new(RequestMetrics::new(Vec::new(), 1)),
-            certificates: Expiries::default(),
+            certificates: CertificateExpiries::default(),
         };
         serve(listener, sources).expect("a thread")
     }
@@ -232,11 +233,11 @@ mod tests {
         stream
             .write_all(b"GET /metrics HTTP/1.1\r\n\r\n")
             .expect("it reads");
-        let mut reported = String::new();
+        let mut response = String::new();
         stream
-            .read_to_string(&mut reported)
+            .read_to_string(&mut response)
             .expect("a complete response");
-        reported
+        response
     }
 
     #[test]
@@ -251,17 +252,16 @@ mod tests {
     #[test]
     fn node_without_roles_reports_process_metrics() {
         let address = serve_without_roles();
-        let reported = scrape(connect(address));
+        let response = scrape(connect(address));
         assert!(
-            reported.contains("highwater_build_info{version="),
-            "{reported}"
+            response.contains("highwater_build_info{version="),
+            "{response}"
         );
         assert!(
-            reported.contains("\nprocess_resident_memory_bytes "),
-            "{reported}"
+            response.contains("\nprocess_resident_memory_bytes "),
+            "{response}"
         );
         let again = bind("127.0.0.1", address.port()).expect_err("it is taken");
         assert!(again.contains("highwater.metrics.listener"), "{again}");
     }
 }
-// RENAME all reported response

@@ -32,9 +32,8 @@ pub(crate) fn on_bound(listener: &Listener, advertised: &[Listener], bound: &Bou
 }
 
 /// Logs the number of partitions in each opened log directory.
-// RENAME on_directories on_directories_opened
-pub(crate) fn on_directories(found: &[DirectorySummary]) {
-    for DirectorySummary { path, partitions } in found {
+pub(crate) fn on_directories_opened(directories: &[DirectorySummary]) {
+    for DirectorySummary { path, partitions } in directories {
         let path = path.display();
         match partitions {
             Ok(1) => info!("Log directory {path} has the log of 1 partition"),
@@ -108,4 +107,3 @@ fn roles(config: &BrokerConfig) -> &'static str {
         (false, _) => "controller",
     }
 }
-// RENAME all found directories

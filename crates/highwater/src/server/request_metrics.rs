@@ -17,7 +17,7 @@ use metrics::{Counter, DurationHistogram, Exposition, HistogramSnapshot, metric}
 use protocol::ApiKey;
 use types::Now;
 
-use software::{ConnectionCounts, Software};
+use software::{ClientSoftware, ConnectionCounts};
 
 /// Upper bound for API keys.
 const API_KEYS_MAX: usize = 128;
@@ -52,31 +52,36 @@ impl Node for MeteredNode {
         request: Bytes,
         out: &mut Vec<Output>,
     ) -> Reply {
-        let begun = Instant::now();
+        let started = Instant::now();
         if id.sequence == 0 {
-            self.metrics.connected(from);
+            self.metrics.record_connect(from);
         }
-        let kind = request
+        let api_key = request
             .first_chunk()
             .copied()
             .map_or(-1, i16::from_be_bytes);
-        if kind == ApiKey::ApiVersions.code() {
-            self.metrics.set_software(from.id, Software::of(&request));
+        if api_key == ApiKey::ApiVersions.code() {
+            self.metrics
+                .set_software(from.id, ClientSoftware::from_request(&request));
         }
         let before = out.len();
         let reply = self.node.handle(now, from, id, request, out);
-        let took = begun.elapsed();
-        self.metrics.add_busy_time(took);
+        let elapsed = started.elapsed();
+        self.metrics.add_busy_time(elapsed);
         if matches!(reply, Reply::AuthenticationFailed(..)) {
-            self.metrics.authentication_failed(from.id);
+            self.metrics.record_authentication_failure(from.id);
         }
         match &reply {
             Reply::Now(_)
             | Reply::Throttled(..)
             | Reply::Authenticated(..)
             | Reply::AuthenticationFailed(..)
-            | Reply::Never => self.metrics.record_latency(kind, took, Duration::ZERO),
-            Reply::Later | Reply::Parked { .. } => self.metrics.add_pending(id, kind, begun, took),
+            | Reply::Never => self
+                .metrics
+                .record_latency(api_key, elapsed, Duration::ZERO),
+            Reply::Later | Reply::Parked { .. } => {
+                self.metrics.add_pending(id, api_key, started, elapsed)
+            }
             Reply::Close(_) => {}
         }
         self.metrics
@@ -86,7 +91,7 @@ impl Node for MeteredNode {
 
     fn on(&self, now: Now, event: Event, out: &mut Vec<Output>) {
         if let Event::Disconnected(connection) = &event {
-            self.metrics.disconnected(*connection);
+            self.metrics.record_disconnect(*connection);
         }
         let before = out.len();
         self.node.on(now, event, out);
@@ -105,7 +110,7 @@ impl Node for MeteredNode {
 /// A connection that has sent at least one request.
 struct ConnectionState {
     listener: Arc<str>,
-    software: Option<Software>,
+    software: Option<ClientSoftware>,
     pending: Vec<PendingRequest>,
 }
 
@@ -155,8 +160,7 @@ struct Snapshot {
     at: Instant,
     busy_nanos: u64,
     /// Opened and closed connections, by listener.
-    // RENAME turnover connection_counts
-    turnover: BTreeMap<String, [u64; 2]>,
+    connection_counts: BTreeMap<String, [u64; 2]>,
     /// The histograms of [`Latencies`], by API key.
     times: BTreeMap<usize, [HistogramSnapshot; 3]>,
 }
@@ -166,7 +170,7 @@ impl RequestMetrics {
         let start = Snapshot {
             at: Instant::now(),
             busy_nanos: 0,
-            turnover: BTreeMap::new(),
+            connection_counts: BTreeMap::new(),
             times: BTreeMap::new(),
         };
         let listeners = listeners.into_iter();
@@ -183,14 +187,13 @@ impl RequestMetrics {
     }
 
     fn lock_shard(&self, id: ConnectionId) -> Option<MutexGuard<'_, Connections>> {
-        let place = usize::try_from(id.0 % SHARDS).unwrap_or(0);
-        self.connections.get(place).map(lock)
+        let index = usize::try_from(id.0 % SHARDS).unwrap_or(0);
+        self.connections.get(index).map(lock)
     }
 
-    // RENAME connected record_connect
-    fn connected(&self, from: &ConnectionInfo) {
-        if let Some(turnover) = self.listeners.get(&*from.listener) {
-            turnover.opened.increment();
+    fn record_connect(&self, from: &ConnectionInfo) {
+        if let Some(counters) = self.listeners.get(&*from.listener) {
+            counters.opened.increment();
         }
         if let Some(mut connections) = self.lock_shard(from.id) {
             let connected = ConnectionState {
@@ -203,61 +206,61 @@ impl RequestMetrics {
     }
 
     /// Records the software that a client reported.
-    fn set_software(&self, id: ConnectionId, software: Option<Software>) {
-        let mut near = self.lock_shard(id);
-        if let Some(connected) = near.as_mut().and_then(|it| it.get_mut(&id)) {
-            connected.software = software;
+    fn set_software(&self, id: ConnectionId, software: Option<ClientSoftware>) {
+        let mut shard = self.lock_shard(id);
+        if let Some(state) = shard.as_mut().and_then(|it| it.get_mut(&id)) {
+            state.software = software;
         }
     }
 
-    // RENAME disconnected record_disconnect
-    fn disconnected(&self, id: ConnectionId) {
-        let ended = self.lock_shard(id).and_then(|mut near| near.remove(&id));
-        let turnover = ended.and_then(|ended| self.listeners.get(&*ended.listener));
-        if let Some(turnover) = turnover {
-            turnover.closed.increment();
+    fn record_disconnect(&self, id: ConnectionId) {
+        let closed = self.lock_shard(id).and_then(|mut shard| shard.remove(&id));
+        let counters = closed.and_then(|closed| self.listeners.get(&*closed.listener));
+        if let Some(counters) = counters {
+            counters.closed.increment();
         }
     }
 
-    // RENAME authentication_failed record_authentication_failure
-    fn authentication_failed(&self, id: ConnectionId) {
-        let near = self.lock_shard(id);
-        let connected = near.as_ref().and_then(|near| near.get(&id));
-        if let Some(turnover) = connected.and_then(|it| self.listeners.get(&*it.listener)) {
-            turnover.failed_authentications.increment();
+    fn record_authentication_failure(&self, id: ConnectionId) {
+        let shard = self.lock_shard(id);
+        let state = shard.as_ref().and_then(|shard| shard.get(&id));
+        if let Some(counters) = state.and_then(|it| self.listeners.get(&*it.listener)) {
+            counters.failed_authentications.increment();
         }
     }
 
-    fn add_busy_time(&self, took: Duration) {
+    fn add_busy_time(&self, elapsed: Duration) {
         self.busy_nanos
-            .add(u64::try_from(took.as_nanos()).unwrap_or(0));
+            .add(u64::try_from(elapsed.as_nanos()).unwrap_or(0));
     }
 
-    fn record_latency(&self, kind: i16, worked: Duration, waited: Duration) {
-        let times = usize::try_from(kind).ok().and_then(|it| self.times.get(it));
+    fn record_latency(&self, api_key: i16, local_time: Duration, wait_time: Duration) {
+        let times = usize::try_from(api_key)
+            .ok()
+            .and_then(|it| self.times.get(it));
         if let Some(times) = times {
             let times = times.get_or_init(Box::default);
-            times.total.add(worked + waited);
-            times.local.add(worked);
-            times.waiting.add(waited);
+            times.total.add(local_time + wait_time);
+            times.local.add(local_time);
+            times.waiting.add(wait_time);
         }
     }
 
-    fn add_pending(&self, id: RequestId, kind: i16, since: Instant, worked: Duration) {
-        let mut near = self.lock_shard(id.connection);
-        let connected = near.as_mut().and_then(|it| it.get_mut(&id.connection));
+    fn add_pending(&self, id: RequestId, api_key: i16, since: Instant, local_time: Duration) {
+        let mut shard = self.lock_shard(id.connection);
+        let state = shard.as_mut().and_then(|it| it.get_mut(&id.connection));
         if let Some(ConnectionState {
             pending: waiting, ..
-        }) = connected
+        }) = state
         {
             // Drop stale entries. An entry is never removed if another thread responded before it
             // was added.
             waiting.retain(|it| it.sequence + PENDING_MAX > id.sequence);
             waiting.push(PendingRequest {
                 sequence: id.sequence,
-                api_key: kind,
+                api_key,
                 started: since,
-                local_time: worked,
+                local_time,
             });
         }
     }
@@ -266,29 +269,29 @@ impl RequestMetrics {
     fn record_responses(&self, outputs: &[Output]) {
         for output in outputs {
             if let Output::Reply(id, Reply::AuthenticationFailed(..)) = output {
-                self.authentication_failed(id.connection);
+                self.record_authentication_failure(id.connection);
             }
             if let Output::Reply(id, Reply::Now(_) | Reply::Throttled(..) | Reply::Never) = output
                 && let Some(waiting) = self.take_pending(*id)
             {
-                let waited = waiting.started.elapsed().saturating_sub(waiting.local_time);
-                self.record_latency(waiting.api_key, waiting.local_time, waited);
+                let wait_time = waiting.started.elapsed().saturating_sub(waiting.local_time);
+                self.record_latency(waiting.api_key, waiting.local_time, wait_time);
             }
         }
     }
 
     fn take_pending(&self, id: RequestId) -> Option<PendingRequest> {
-        let mut near = self.lock_shard(id.connection)?;
-        let waiting = &mut near.get_mut(&id.connection)?.pending;
-        let place = waiting.iter().position(|it| it.sequence == id.sequence)?;
-        Some(waiting.swap_remove(place))
+        let mut shard = self.lock_shard(id.connection)?;
+        let waiting = &mut shard.get_mut(&id.connection)?.pending;
+        let index = waiting.iter().position(|it| it.sequence == id.sequence)?;
+        Some(waiting.swap_remove(index))
     }
 
     /// Writes all metrics.
     pub(crate) fn expose(&self, text: &mut Exposition) {
         self.expose_connections(text);
-        for (listener, turnover) in &self.listeners {
-            let failed = turnover.failed_authentications.sum();
+        for (listener, counters) in &self.listeners {
+            let failed = counters.failed_authentications.sum();
             text.labelled(&metric::FAILED_AUTHENTICATIONS, &[listener], failed);
         }
         let now = self.snapshot();
@@ -309,10 +312,10 @@ impl RequestMetrics {
         let mut counts: BTreeMap<_, usize> = listeners.map(|it| (it.clone(), 0)).collect();
         let mut clients = ConnectionCounts::default();
         for connections in &self.connections {
-            for connected in lock(connections).values() {
-                *counts.entry(connected.listener.to_string()).or_default() += 1;
-                if let Some(software) = &connected.software {
-                    clients.add(software, &connected.listener);
+            for state in lock(connections).values() {
+                *counts.entry(state.listener.to_string()).or_default() += 1;
+                if let Some(software) = &state.software {
+                    clients.add(software, &state.listener);
                 }
             }
         }
@@ -327,25 +330,25 @@ impl RequestMetrics {
 
     fn snapshot(&self) -> Snapshot {
         let times = self.times.iter().enumerate();
-        let times = times.filter_map(|(kind, times)| {
+        let times = times.filter_map(|(api_key, times)| {
             let Latencies {
                 total,
-                local: worked,
-                waiting: waited,
+                local: local_time,
+                waiting: wait_time,
             } = &**times.get()?;
             Some((
-                kind,
-                [total, worked, waited].map(DurationHistogram::snapshot),
+                api_key,
+                [total, local_time, wait_time].map(DurationHistogram::snapshot),
             ))
         });
-        let turnover = self.listeners.iter().map(|(listener, turnover)| {
-            let counts = [turnover.opened.sum(), turnover.closed.sum()];
+        let counters = self.listeners.iter().map(|(listener, counters)| {
+            let counts = [counters.opened.sum(), counters.closed.sum()];
             (listener.clone(), counts)
         });
         Snapshot {
             at: Instant::now(),
             busy_nanos: self.busy_nanos.sum(),
-            turnover: turnover.collect(),
+            connection_counts: counters.collect(),
             times: times.collect(),
         }
     }
@@ -354,45 +357,53 @@ impl RequestMetrics {
 /// Writes the rates of opened and closed connections between two snapshots.
 fn expose_connection_rates(text: &mut Exposition, from: &Snapshot, to: &Snapshot) {
     let seconds = to.at.duration_since(from.at).as_secs_f64().max(1.0);
-    let mut rates = |metric, of: fn(&[u64; 2]) -> u64| {
-        for (listener, counts) in &to.turnover {
-            let before = from.turnover.get(listener).map_or(0, of);
-            let recent = u32::try_from(of(counts).wrapping_sub(before)).unwrap_or(u32::MAX);
+    let mut rates = |metric, select: fn(&[u64; 2]) -> u64| {
+        for (listener, counts) in &to.connection_counts {
+            let before = from.connection_counts.get(listener).map_or(0, select);
+            let recent = u32::try_from(select(counts).wrapping_sub(before)).unwrap_or(u32::MAX);
             text.labelled(metric, &[listener], f64::from(recent) / seconds);
         }
     };
     rates(&metric::CONNECTIONS_BEGUN, |[began, _]| *began);
-    rates(&metric::CONNECTIONS_ENDED, |[_, ended]| *ended);
+    rates(&metric::CONNECTIONS_ENDED, |[_, closed]| *closed);
 }
 
 /// Writes the latency quantiles of the requests between two snapshots.
 fn expose_latencies(text: &mut Exposition, from: &Snapshot, to: &Snapshot) {
-    let mut quantiles = |metric, of: fn(&[HistogramSnapshot; 3]) -> &HistogramSnapshot| {
-        for (kind, counted) in &to.times {
-            let name = i16::try_from(*kind).ok().and_then(ApiKey::from_code);
+    let mut quantiles = |metric, select: fn(&[HistogramSnapshot; 3]) -> &HistogramSnapshot| {
+        for (api_key, counted) in &to.times {
+            let name = i16::try_from(*api_key).ok().and_then(ApiKey::from_code);
             let Some(name) = name.map(ApiKey::name) else {
                 continue;
             };
-            let before = from.times.get(kind).map(of).cloned().unwrap_or_default();
-            let recent = of(counted).since(&before);
-            for (label, share) in QUANTILES {
-                let millis = recent.quantile(share).as_secs_f64() * 1000.0;
+            let before = from
+                .times
+                .get(api_key)
+                .map(select)
+                .cloned()
+                .unwrap_or_default();
+            let recent = select(counted).since(&before);
+            for (label, quantile) in QUANTILES {
+                let millis = recent.quantile(quantile).as_secs_f64() * 1000.0;
                 text.labelled(metric, &[name, label], millis);
             }
         }
     };
     quantiles(&metric::REQUEST_TIMES, |[total, ..]| total);
-    quantiles(&metric::REQUEST_TIMES_WORKED, |[_, worked, _]| worked);
-    quantiles(&metric::REQUEST_TIMES_WAITED, |[.., waited]| waited);
+    quantiles(&metric::REQUEST_TIMES_WORKED, |[_, local_time, _]| {
+        local_time
+    });
+    quantiles(&metric::REQUEST_TIMES_WAITED, |[.., wait_time]| wait_time);
 }
 
 /// Returns the fraction of time that the handler threads were idle between two snapshots.
 fn idle_ratio(from: &Snapshot, to: &Snapshot, threads: usize) -> f64 {
-    let worked = Duration::from_nanos(to.busy_nanos.wrapping_sub(from.busy_nanos)).as_secs_f64();
+    let local_time =
+        Duration::from_nanos(to.busy_nanos.wrapping_sub(from.busy_nanos)).as_secs_f64();
     let threads = u32::try_from(threads).unwrap_or(u32::MAX).max(1);
     let time = to.at.duration_since(from.at).as_secs_f64() * f64::from(threads);
     match time > 0.0 {
-        true => (1.0 - worked / time).clamp(0.0, 1.0),
+        true => (1.0 - local_time / time).clamp(0.0, 1.0),
         false => 1.0,
     }
 }
@@ -432,27 +443,27 @@ mod tests {
         fn on(&self, _: Now, _: Event, _: &mut Vec<Output>) {}
 
         fn tick(&self, _: Now, out: &mut Vec<Output>) {
-            let answered = std::mem::take(&mut *lock(&self.0));
+            let deferred = std::mem::take(&mut *lock(&self.0));
             out.extend(
-                answered
+                deferred
                     .into_iter()
                     .map(|id| Output::Reply(id, Reply::Never)),
             );
         }
     }
 
-    fn scrape(watch: &RequestMetrics) -> String {
+    fn scrape(metrics: &RequestMetrics) -> String {
         let mut text = Exposition::default();
-        watch.expose(&mut text);
+        metrics.expose(&mut text);
         text.finish()
     }
 
     #[test]
     fn connections_and_latencies_are_reported_by_listener_and_api() {
-        let watch = Arc::new(RequestMetrics::new(vec!["CONTROLLER".to_owned()], 4));
+        let metrics = Arc::new(RequestMetrics::new(vec!["CONTROLLER".to_owned()], 4));
         let node = MeteredNode {
             node: Arc::new(DeferringNode::default()),
-            metrics: Arc::clone(&watch),
+            metrics: Arc::clone(&metrics),
         };
         let from =
             ConnectionInfo::anonymous(ConnectionId(7), "PLAINTEXT".into(), false, "h".into());
@@ -465,25 +476,25 @@ mod tests {
             let fetch = Bytes::from_static(&[0, 1, 0, 12]);
             node.handle(NOW, &from, id(sequence), fetch, &mut out);
         }
-        let before = scrape(&watch);
+        let before = scrape(&metrics);
         assert!(before.contains("{listener=\"CONTROLLER\"} 0\n"), "{before}");
         assert!(before.contains("{listener=\"PLAINTEXT\"} 1\n"), "{before}");
         assert!(!before.contains("Fetch"), "{before}");
         node.tick(NOW, &mut out);
         assert_eq!(out.len(), 3);
-        let fetches = watch.times[1].get();
+        let fetches = metrics.times[1].get();
         let fetches = fetches.map(|times| times.waiting.snapshot().count());
         assert_eq!(fetches, Some(3));
-        assert!(scrape(&watch).contains("{request=\"Fetch\",quantile=\"0.99\"} "));
+        assert!(scrape(&metrics).contains("{request=\"Fetch\",quantile=\"0.99\"} "));
         node.on(NOW, Event::Disconnected(from.id), &mut out);
-        assert!(!scrape(&watch).contains("PLAINTEXT"));
+        assert!(!scrape(&metrics).contains("PLAINTEXT"));
     }
 
     #[test]
     fn failed_authentications_are_counted_by_listener() {
-        let watch = RequestMetrics::new(vec!["A".to_owned(), "B".to_owned()], 1);
+        let metrics = RequestMetrics::new(vec!["A".to_owned(), "B".to_owned()], 1);
         let connection = ConnectionId(7);
-        watch.connected(&ConnectionInfo::anonymous(
+        metrics.record_connect(&ConnectionInfo::anonymous(
             connection,
             "B".into(),
             false,
@@ -495,8 +506,8 @@ mod tests {
         };
         let reply =
             Reply::AuthenticationFailed(codec::Frame::default(), "wrong password".to_owned());
-        watch.record_responses(&[Output::Reply(id, reply)]);
-        let text = scrape(&watch);
+        metrics.record_responses(&[Output::Reply(id, reply)]);
+        let text = scrape(&metrics);
         assert!(
             text.contains("authentication_total{listener=\"A\"} 0\n"),
             "{text}"
@@ -512,7 +523,7 @@ mod tests {
         let from = Snapshot {
             at: Instant::now(),
             busy_nanos: 5,
-            turnover: BTreeMap::new(),
+            connection_counts: BTreeMap::new(),
             times: BTreeMap::new(),
         };
         let to = Snapshot {
@@ -524,17 +535,3 @@ mod tests {
         assert!((idle_ratio(&from, &from, 4) - 1.0).abs() < 1e-9);
     }
 }
-// RENAME all begun started
-// RENAME all took elapsed
-// RENAME all near shard
-// RENAME all place index
-// RENAME all kind api_key
-// RENAME all worked local_time
-// RENAME all waited wait_time
-// RENAME all watch metrics
-// RENAME all answered deferred
-// RENAME all ended closed
-// RENAME all of select
-// RENAME all turnover counters
-// RENAME all share quantile
-// RENAME all connected state

@@ -16,7 +16,7 @@ use environment_os::{
 use partition_log::LogDirectory;
 use settings::{BrokerConfig, ClientAuth, Properties};
 
-use crate::server::certificates::{Certificates, Expiries};
+use crate::server::certificates::{CertificateExpiries, Certificates};
 use crate::server::dynamic_security::{self, OsSecurity, RestoredSettings};
 use crate::server::http::{self, MetricSources};
 use crate::server::lifecycle;
@@ -30,8 +30,7 @@ use check::check;
 pub(crate) use check::{check_all, check_token_keys};
 
 /// Timeout for a graceful shutdown.
-// RENAME STOP_GRACE SHUTDOWN_TIMEOUT
-const STOP_GRACE: Duration = Duration::from_secs(30);
+const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Returns the host name of this machine, or `localhost` if it is unknown.
 pub(crate) fn host_name() -> String {
@@ -66,18 +65,18 @@ pub(crate) fn run(mut config: BrokerConfig) -> Result<(), String> {
     let tls = node_tls(&config, &certificates);
     let bound = bind(&mut config, &certificates)?;
     let at_startup = Arc::new(config.clone());
-    let scraped = config.metrics_listener.as_ref();
-    let scraped = scraped.map(|(host, port)| http::bind(host, *port));
-    let scraped = scraped.transpose()?;
+    let metrics_listener = config.metrics_listener.as_ref();
+    let metrics_listener = metrics_listener.map(|(host, port)| http::bind(host, *port));
+    let metrics_listener = metrics_listener.transpose()?;
     let settings = driver_settings(&config);
     let listeners = config.listeners.iter().map(|it| it.name.clone());
-    let watch = Arc::new(RequestMetrics::new(
+    let request_metrics = Arc::new(RequestMetrics::new(
         listeners.collect(),
         settings.data_workers,
     ));
     let (keys, tokens) = (KeySetCache::default(), NodeTokens::start(&config));
     keys.preload(&config);
-    let ports = node::NodeEnvironment {
+    let environment = node::NodeEnvironment {
         disk: Arc::new(OsDisk),
         entropy: Arc::new(OsEntropy),
         clock: Arc::new(clock),
@@ -85,34 +84,36 @@ pub(crate) fn run(mut config: BrokerConfig) -> Result<(), String> {
         key_servers: Arc::new(keys),
         security: Arc::new(OsSecurity::new(Arc::clone(&certificates), saved)),
     };
-    let (mut hosted, mut sources, kept) = assemble_nodes(config, &ports, bound, &watch)?;
+    let (mut hosted, mut sources, shared_directories) =
+        assemble_nodes(config, &environment, bound, &request_metrics)?;
     sources.certificates = certificates.expiries.clone();
     let security = sources.broker.as_ref().map(|it| it.listener_security());
     if !at_startup.secured_listeners().is_empty() {
-        dynamic_security::start_reloading(certificates, security.clone()).map_err(text)?;
+        dynamic_security::start_reloading(certificates, security.clone())
+            .map_err(error_to_string)?;
     }
-    let logins = outgoing_credentials(Arc::clone(&at_startup), security.clone(), tokens);
+    let credentials = outgoing_credentials(Arc::clone(&at_startup), security.clone(), tokens);
     for hosted in &mut hosted {
         hosted.tls = tls.clone();
-        hosted.credentials = logins.clone();
+        hosted.credentials = credentials.clone();
     }
-    if scraped.is_some() {
-        add_request_metrics(&mut hosted, &watch);
+    if metrics_listener.is_some() {
+        add_request_metrics(&mut hosted, &request_metrics);
     }
-    let driver = Driver::start(hosted, clock, settings).map_err(text)?;
-    if let Some(listener) = scraped {
-        let address = http::serve(listener, sources).map_err(text)?;
+    let driver = Driver::start(hosted, clock, settings).map_err(error_to_string)?;
+    if let Some(listener) = metrics_listener {
+        let address = http::serve(listener, sources).map_err(error_to_string)?;
         tracing::info!("metrics are at http://{address}/metrics");
     }
     if !at_startup.roles.broker || driver.wait_for_ready() {
         let closed = security.map(|it| it.closed_listeners()).unwrap_or_default();
         lifecycle::on_ready(&lifecycle::describe_ready(&at_startup, &closed));
     }
-    let ended = driver.wait();
+    let exit_reason = driver.wait();
     lifecycle::on_stopping();
-    let clean = driver.stop(STOP_GRACE);
-    drop(kept);
-    match ended {
+    let clean = driver.stop(SHUTDOWN_TIMEOUT);
+    drop(shared_directories);
+    match exit_reason {
         ExitReason::Signal => {
             lifecycle::on_stopped(clean);
             Ok(())
@@ -123,12 +124,12 @@ pub(crate) fn run(mut config: BrokerConfig) -> Result<(), String> {
 
 /// Logs `warnings` and the configuration's own warnings. Fails if the configuration has errors.
 fn validate_config(config: &BrokerConfig, warnings: &[String]) -> Result<(), String> {
-    let found = check(config);
-    for warning in warnings.iter().chain(&found.warnings) {
+    let findings = check(config);
+    for warning in warnings.iter().chain(&findings.warnings) {
         tracing::warn!("{warning}");
     }
-    if !found.errors.is_empty() {
-        return Err(found.errors.join("\n       "));
+    if !findings.errors.is_empty() {
+        return Err(findings.errors.join("\n       "));
     }
     Ok(())
 }
@@ -153,16 +154,16 @@ fn outgoing_credentials(
 /// connections.
 fn limit_open_logs(config: &mut BrokerConfig, descriptors: u64) {
     let half = u32::try_from(descriptors / 2).unwrap_or(u32::MAX);
-    let wanted = config.log.open_files_max;
-    if half >= wanted {
+    let configured = config.log.open_files_max;
+    if half >= configured {
         return;
     }
     config.log.open_files_max = half;
     tracing::warn!(
-        "highwater.open.files.max is {half} instead of {wanted}, because this process may have \
+        "highwater.open.files.max is {half} instead of {configured}, because this process may have \
          only {descriptors} open files and half of them are for connections. Raise the hard limit \
          to {} or more (ulimit -Hn, LimitNOFILE of systemd)",
-        u64::from(wanted) * 2
+        u64::from(configured) * 2
     );
 }
 
@@ -195,22 +196,22 @@ fn bind(config: &mut BrokerConfig, certificates: &Certificates) -> Result<BoundL
             has_sasl: listener.protocol.has_sasl(),
             names: tls.map(|tls| tls.names.clone()).unwrap_or_default().into(),
         };
-        let shown = listener.to_string();
+        let address = listener.to_string();
         let mut bound = BoundListener::bind(spec)
-            .map_err(|error| bind_error_message("listeners", &shown, &error))?;
+            .map_err(|error| bind_error_message("listeners", &address, &error))?;
         config.set_bound_port(&listener.name, bound.address().port());
-        let reported = match controllers {
+        let advertised = match controllers {
             true => &config.advertised_controller_listeners,
             false => &config.advertised_listeners,
         };
-        lifecycle::on_bound(&listener, reported, &bound);
-        for reported in reported
+        lifecycle::on_bound(&listener, advertised, &bound);
+        for advertised in advertised
             .iter()
-            .filter(|reported| reported.name == listener.name)
+            .filter(|advertised| advertised.name == listener.name)
         {
             bound.add_alias(Endpoint {
-                host: reported.host.clone(),
-                port: reported.port,
+                host: advertised.host.clone(),
+                port: advertised.port,
             });
         }
         let tls = config.tls.get(&listener.name);
@@ -238,9 +239,9 @@ fn bind(config: &mut BrokerConfig, certificates: &Certificates) -> Result<BoundL
 /// reached through the inter-broker listener.
 fn node_tls(config: &BrokerConfig, certificates: &Certificates) -> NodeTls {
     let brokers = certificates.client_config(&config.inter_broker_listener_name);
-    let named = config.controller_listener_names.first();
+    let controller_listener = config.controller_listener_names.first();
     NodeTls {
-        controllers: match named {
+        controllers: match controller_listener {
             Some(name) => certificates.client_config(name),
             None => brokers.clone(),
         },
@@ -250,7 +251,7 @@ fn node_tls(config: &BrokerConfig, certificates: &Certificates) -> NodeTls {
 
 /// Returns the error message for a failure to bind `address`, which comes from the setting `key`.
 pub(crate) fn bind_error_message(key: &str, address: &str, error: &std::io::Error) -> String {
-    let (why, remedy) = match error.kind() {
+    let (reason, remedy) = match error.kind() {
         ErrorKind::AddrInUse => (
             "another process uses this port".to_owned(),
             format!("Stop that process (`ss -ltnp` shows it), or set another port in {key}"),
@@ -261,7 +262,7 @@ pub(crate) fn bind_error_message(key: &str, address: &str, error: &std::io::Erro
         ),
         _ => (error.to_string(), format!("Correct {key}")),
     };
-    format!("cannot listen on {address}: {why}. {remedy}")
+    format!("cannot listen on {address}: {reason}. {remedy}")
 }
 
 fn driver_settings(config: &BrokerConfig) -> DriverSettings {
@@ -295,11 +296,11 @@ fn driver_settings(config: &BrokerConfig) -> DriverSettings {
 }
 
 /// Wraps each node to collect request metrics.
-fn add_request_metrics(hosted: &mut [HostedNodeSpec], watch: &Arc<RequestMetrics>) {
+fn add_request_metrics(hosted: &mut [HostedNodeSpec], request_metrics: &Arc<RequestMetrics>) {
     for hosted in hosted {
         hosted.node = Arc::new(MeteredNode {
             node: Arc::clone(&hosted.node),
-            metrics: Arc::clone(watch),
+            metrics: Arc::clone(request_metrics),
         });
     }
 }
@@ -313,8 +314,8 @@ fn complete_controller_listeners(config: &BrokerConfig, listeners: &mut Vec<Boun
     if let Some(endpoint) = node::in_memory_controller(config) {
         listeners.push(BoundListener::in_memory("CONTROLLER".into(), endpoint));
     }
-    let own = |voter: &&settings::Voter| voter.id == config.node_id;
-    for voter in config.quorum.voters.iter().filter(own) {
+    let is_this_node = |voter: &&settings::Voter| voter.id == config.node_id;
+    for voter in config.quorum.voters.iter().filter(is_this_node) {
         for bound in &mut *listeners {
             bound.add_alias(Endpoint {
                 host: voter.host.clone(),
@@ -327,22 +328,22 @@ fn complete_controller_listeners(config: &BrokerConfig, listeners: &mut Vec<Boun
 /// Assembles the broker and the controller, and gives each its listeners.
 fn assemble_nodes(
     config: BrokerConfig,
-    ports: &node::NodeEnvironment,
+    environment: &node::NodeEnvironment,
     mut bound_listeners: BoundListeners,
-    watch: &Arc<RequestMetrics>,
+    request_metrics: &Arc<RequestMetrics>,
 ) -> Result<(Vec<HostedNodeSpec>, MetricSources, SharedDirectories), String> {
     complete_controller_listeners(&config, &mut bound_listeners.controller);
     let sasl = config.sasl.clone();
-    let mut assembled = node::assemble(config, ports).map_err(text)?;
+    let mut assembled = node::assemble(config, environment).map_err(error_to_string)?;
     for warning in &assembled.warnings {
         tracing::warn!("{warning}");
     }
-    lifecycle::on_directories(&assembled.log_dirs);
+    lifecycle::on_directories_opened(&assembled.log_dirs);
     let sources = MetricSources {
         broker: assembled.broker.clone(),
         controller: assembled.controller.as_ref().map(|it| it.node.clone()),
-        requests: Arc::clone(watch),
-        certificates: Expiries::default(),
+        requests: Arc::clone(request_metrics),
+        certificates: CertificateExpiries::default(),
     };
     if let (Some(node), Some(broker), Some(controller)) = (
         assembled.combined,
@@ -351,7 +352,7 @@ fn assemble_nodes(
     ) {
         let hosted = HostedNodeSpec {
             name: "node",
-            node: node::guard_broker(node, broker, ports),
+            node: node::guard_broker(node, broker, environment),
             initial_outputs: std::mem::take(&mut controller.initial_outputs),
             listeners: bound_listeners.broker,
             uses_control_thread: false,
@@ -365,7 +366,7 @@ fn assemble_nodes(
     // leaderships.
     hosted.extend(assembled.broker.as_ref().map(|broker| HostedNodeSpec {
         name: "broker",
-        node: node::guard_broker(broker.clone(), broker, ports),
+        node: node::guard_broker(broker.clone(), broker, environment),
         initial_outputs: Vec::new(),
         listeners: bound_listeners.broker,
         uses_control_thread: false,
@@ -374,7 +375,12 @@ fn assemble_nodes(
     }));
     hosted.extend(assembled.controller.map(|controller| HostedNodeSpec {
         name: "controller",
-        node: node::guard_controller(controller.node, sasl, assembled.broker.as_deref(), ports),
+        node: node::guard_controller(
+            controller.node,
+            sasl,
+            assembled.broker.as_deref(),
+            environment,
+        ),
         initial_outputs: controller.initial_outputs,
         listeners: bound_listeners.controller,
         uses_control_thread: true,
@@ -384,8 +390,7 @@ fn assemble_nodes(
     Ok((hosted, sources, assembled.held_directories))
 }
 
-// RENAME text error_to_string
-fn text(error: impl Display) -> String {
+fn error_to_string(error: impl Display) -> String {
     error.to_string()
 }
 
@@ -415,16 +420,3 @@ mod tests {
         assert_eq!(settings.flush_parallelism, 3);
     }
 }
-// RENAME all found findings
-// RENAME all scraped metrics_listener
-// RENAME all watch request_metrics
-// RENAME all ports environment
-// RENAME all kept shared_directories
-// RENAME all logins credentials
-// RENAME all ended exit_reason
-// RENAME all wanted configured
-// RENAME all shown address
-// RENAME all reported advertised
-// RENAME all named controller_listener
-// RENAME all why reason
-// RENAME all own is_this_node

@@ -64,8 +64,8 @@ impl Drop for Node {
 impl Node {
     /// Starts a node with the PEM key store `key_store` and extra settings, and waits until it is
     /// ready.
-    pub(crate) fn start(key_store: &str, more: &str) -> Self {
-        let mut node = Self::spawn(key_store, more);
+    pub(crate) fn start(key_store: &str, extra_settings: &str) -> Self {
+        let mut node = Self::spawn(key_store, extra_settings);
         let ready = node.wait_for("is ready for clients on CLIENTS://");
         let (_, address) = ready.split_once("CLIENTS://").expect("an address");
         node.address = address.split(',').next().expect("an address").to_owned();
@@ -73,7 +73,7 @@ impl Node {
     }
 
     /// Like [`Node::start`], but does not wait until the node is ready.
-    pub(crate) fn spawn(key_store: &str, more: &str) -> Self {
+    pub(crate) fn spawn(key_store: &str, extra_settings: &str) -> Self {
         let dir = tempfile::tempdir().expect("a directory");
         let write = |name: &str, text: &str| {
             let path = dir.path().join(name);
@@ -90,7 +90,7 @@ impl Node {
              {}\n",
             dir.path().join("data").display(),
             keys.display(),
-            more.replace("DIR", &dir.path().display().to_string()),
+            extra_settings.replace("DIR", &dir.path().display().to_string()),
         );
         write("server.properties", &text);
         Self::run_in(dir)
@@ -201,9 +201,9 @@ pub(crate) fn trusting(node: &Node, name: &str, certificates: &str) -> String {
     )
 }
 
-pub(crate) fn assert_rejected(outcome: Result<(), String>, why: &str) {
+pub(crate) fn assert_rejected(outcome: Result<(), String>, expected: &str) {
     let message = outcome.expect_err("refused");
-    assert!(message.contains(why), "{message}");
+    assert!(message.contains(expected), "{message}");
 }
 
 /// Returns a port that is currently free.
@@ -211,5 +211,3 @@ pub(crate) fn free_port() -> u16 {
     let listener = std::net::TcpListener::bind("127.0.0.1:0").expect("a port");
     listener.local_addr().expect("an address").port()
 }
-// RENAME all more extra_settings
-// RENAME all why expected

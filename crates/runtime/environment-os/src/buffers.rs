@@ -16,10 +16,10 @@ thread_local! {
 pub(crate) fn acquire(bytes: usize) -> BytesMut {
     BUFFERS
         .with_borrow_mut(|buffers| {
-            let place = buffers
+            let index = buffers
                 .iter()
                 .rposition(|buffer| buffer.capacity() >= bytes)?;
-            Some(buffers.remove(place))
+            Some(buffers.remove(index))
         })
         .unwrap_or_else(|| BytesMut::with_capacity(bytes))
 }
@@ -28,11 +28,9 @@ pub(crate) fn acquire(bytes: usize) -> BytesMut {
 pub(crate) fn release(buffer: BytesMut) {
     BUFFERS.with_borrow_mut(|buffers| {
         buffers.push(buffer);
-        let mut kept: usize = buffers.iter().map(BytesMut::capacity).sum();
-        while kept > POOLED_BYTES_MAX {
-            kept -= buffers.remove(0).capacity();
+        let mut pooled_bytes: usize = buffers.iter().map(BytesMut::capacity).sum();
+        while pooled_bytes > POOLED_BYTES_MAX {
+            pooled_bytes -= buffers.remove(0).capacity();
         }
     });
 }
-// RENAME all place index
-// RENAME all kept pooled_bytes

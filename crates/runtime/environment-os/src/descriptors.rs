@@ -6,8 +6,7 @@ use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
 /// The reserve for log files and inter-node connections is the descriptor limit divided by this
 /// number.
-// RENAME RESERVED_SHARE RESERVE_DIVISOR
-const RESERVED_SHARE: u64 = 8;
+const RESERVE_DIVISOR: u64 = 8;
 /// Maximum number of reserved descriptors.
 const RESERVED_MAX: u64 = 512;
 
@@ -24,16 +23,15 @@ pub fn raise_open_files_limit() -> u64 {
             tracing::warn!(
                 "cannot raise the open file limit above {}: {error}. Set it before starting \
                  Highwater (ulimit -n, LimitNOFILE of systemd)",
-                limit()
+                open_files_limit()
             );
         }
     }
-    limit()
+    open_files_limit()
 }
 
 /// Returns the soft limit on open files.
-// RENAME limit open_files_limit
-pub(crate) fn limit() -> u64 {
+pub(crate) fn open_files_limit() -> u64 {
     getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX)
 }
 
@@ -41,12 +39,12 @@ pub(crate) fn limit() -> u64 {
 /// allocates the lowest free number, so all lower descriptors were in use.
 pub(crate) fn is_reserved(connection: &impl AsFd, privileged: bool) -> bool {
     let number = u64::try_from(connection.as_fd().as_raw_fd()).unwrap_or(0);
-    number >= first_reserved(limit(), privileged)
+    number >= first_reserved(open_files_limit(), privileged)
 }
 
 /// Returns the lowest reserved descriptor. Privileged listeners may use half of the reserve.
 fn first_reserved(limit: u64, privileged: bool) -> u64 {
-    let reserved = (limit / RESERVED_SHARE).min(RESERVED_MAX);
+    let reserved = (limit / RESERVE_DIVISOR).min(RESERVED_MAX);
     limit - if privileged { reserved / 2 } else { reserved }
 }
 
@@ -63,7 +61,7 @@ mod tests {
             maximum,
         };
         setrlimit(Resource::Nofile, lowered).expect("lowered");
-        assert_eq!(limit(), lower);
+        assert_eq!(open_files_limit(), lower);
         assert_eq!(raise_open_files_limit(), maximum.unwrap_or(u64::MAX));
     }
 

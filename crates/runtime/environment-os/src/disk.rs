@@ -115,7 +115,7 @@ impl Disk for OsDisk {
             path
         };
         let directory = fs::File::open(path)?;
-        blocking::wait_for(|| directory.sync_all())
+        blocking::run_blocking(|| directory.sync_all())
     }
 
     fn sync_volume(&self, path: &Path) -> io::Result<()> {
@@ -193,7 +193,7 @@ impl OsFile {
         // If `fstat` fails, the next operation on the file will report the error.
         *self
             .device
-            .get_or_init(|| self.file.metadata().map_or(0, |found| found.dev()))
+            .get_or_init(|| self.file.metadata().map_or(0, |metadata| metadata.dev()))
     }
 }
 
@@ -260,7 +260,7 @@ impl File for OsFile {
     }
 
     fn sync_data(&self) -> io::Result<()> {
-        blocking::wait_for(|| self.file.sync_data())
+        blocking::run_blocking(|| self.file.sync_data())
     }
 
     fn read_failure(&self) -> Option<io::Error> {
@@ -327,10 +327,10 @@ mod tests {
     fn lock_is_exclusive_until_dropped() {
         let dir = tempfile::tempdir().expect("a directory");
         let path = dir.path().join(".lock");
-        let held = OsDisk.lock(&path).expect("free");
+        let guard = OsDisk.lock(&path).expect("free");
         let error = OsDisk.lock(&path).err().expect("held");
         assert_eq!(error.kind(), io::ErrorKind::WouldBlock);
-        drop(held);
+        drop(guard);
         OsDisk.lock(&path).expect("free again");
     }
 
@@ -342,5 +342,3 @@ mod tests {
         assert!(OsDisk.usage(dir.path()).expect("known").total > 0);
     }
 }
-// RENAME all found metadata
-// RENAME all held guard

@@ -13,7 +13,7 @@ use environment::{Disk, DiskUsage, Entry, File, OpenMode};
 use rustix::fs::{Access, AtFlags, CWD};
 
 use crate::OsDisk;
-use crate::locks::{holder, lock_held_error};
+use crate::locks::{find_lock_holder, lock_held_error};
 
 /// An in-memory overlay on the local file system. A change fails if the process lacks permission
 /// for it or the volume is full.
@@ -22,8 +22,7 @@ pub struct DryRunDisk {
     changes: Mutex<BTreeMap<PathBuf, Change>>,
     ignores_locks: bool,
     /// IDs of the processes whose locks were ignored.
-    // RENAME holders lock_holders
-    holders: Mutex<BTreeSet<u32>>,
+    lock_holders: Mutex<BTreeSet<u32>>,
 }
 
 /// The overlay's entry for a path.
@@ -45,9 +44,8 @@ impl DryRunDisk {
     }
 
     /// Returns the IDs of the processes whose locks were ignored.
-    // RENAME holders lock_holders
-    pub fn holders(&self) -> BTreeSet<u32> {
-        lock(&self.holders).clone()
+    pub fn lock_holders(&self) -> BTreeSet<u32> {
+        lock(&self.lock_holders).clone()
     }
 
     fn changes(&self) -> MutexGuard<'_, BTreeMap<PathBuf, Change>> {
@@ -59,12 +57,11 @@ impl DryRunDisk {
     }
 
     /// Returns the overlay's entry for `path`, or `None` if the path is unchanged.
-    // RENAME local found change
     fn change_at(&self, path: &Path) -> Option<Change> {
         let changes = self.changes();
         let is_removed = |parent| matches!(changes.get(parent), Some(Change::Removed));
-        let found = changes.get(path).cloned();
-        found.or_else(|| {
+        let change = changes.get(path).cloned();
+        change.or_else(|| {
             let mut parents = path.ancestors().skip(1);
             parents.any(is_removed).then_some(Change::Removed)
         })
@@ -160,8 +157,8 @@ impl Disk for DryRunDisk {
             Some(Change::Directory) => Vec::new(),
             None => OsDisk.list(path)?,
         };
-        let named = |entry: Entry| (entry.name.clone(), entry);
-        let mut entries: BTreeMap<String, Entry> = stored.into_iter().map(named).collect();
+        let by_name = |entry: Entry| (entry.name.clone(), entry);
+        let mut entries: BTreeMap<String, Entry> = stored.into_iter().map(by_name).collect();
         for (changed, change) in self.changes().iter() {
             let Some(name) = changed
                 .file_name()
@@ -264,9 +261,9 @@ impl Disk for DryRunDisk {
         match fs::metadata(path) {
             Ok(file) => {
                 check_access(path, Access::WRITE_OK)?;
-                match holder(&file) {
+                match find_lock_holder(&file) {
                     Some(process) if self.ignores_locks => {
-                        lock(&self.holders).insert(process);
+                        lock(&self.lock_holders).insert(process);
                     }
                     Some(process) => return Err(lock_held_error(Some(process))),
                     None => {}
@@ -295,7 +292,7 @@ enum Content {
 impl Content {
     fn make_writable(&mut self) -> io::Result<&mut Vec<u8>> {
         if let Self::Stored { file, len } = self {
-            let mut bytes = vec![0; size(*len)?];
+            let mut bytes = vec![0; to_usize(*len)?];
             file.read_exact_at(&mut bytes, 0)?;
             *self = Self::Written(bytes);
         }
@@ -306,8 +303,7 @@ impl Content {
     }
 }
 
-// RENAME size to_usize
-fn size(len: u64) -> io::Result<usize> {
+fn to_usize(len: u64) -> io::Result<usize> {
     usize::try_from(len).map_err(io::Error::other)
 }
 
@@ -323,7 +319,7 @@ impl External for DryRunFile {
         match &*self.content() {
             Content::Stored { file, len } if end <= *len => file.read_exact_at(buffer, position),
             Content::Written(bytes) if end <= bytes.len() as u64 => {
-                buffer.copy_from_slice(&bytes[size(position)?..size(end)?]);
+                buffer.copy_from_slice(&bytes[to_usize(position)?..to_usize(end)?]);
                 Ok(())
             }
             _ => Err(io::ErrorKind::UnexpectedEof.into()),
@@ -344,7 +340,7 @@ impl File for DryRunFile {
     }
 
     fn write_all_at(&self, parts: &[&[u8]], position: u64) -> io::Result<()> {
-        let (mut content, start) = (self.content(), size(position)?);
+        let (mut content, start) = (self.content(), to_usize(position)?);
         let bytes = content.make_writable()?;
         let parts = parts.concat();
         let end = start + parts.len();
@@ -355,11 +351,11 @@ impl File for DryRunFile {
         Ok(())
     }
 
-    fn set_len(&self, wanted: u64) -> io::Result<()> {
+    fn set_len(&self, new_len: u64) -> io::Result<()> {
         let mut content = self.content();
         match &mut *content {
-            Content::Stored { len, .. } if wanted <= *len => *len = wanted,
-            _ => content.make_writable()?.resize(size(wanted)?, 0),
+            Content::Stored { len, .. } if new_len <= *len => *len = new_len,
+            _ => content.make_writable()?.resize(to_usize(new_len)?, 0),
         }
         Ok(())
     }
@@ -382,90 +378,82 @@ mod tests {
     use super::*;
 
     /// Applies every kind of change to a directory that contains `a/old` and `a/kept`.
-    fn apply_changes(disk: &dyn Disk, folder: &Path) -> io::Result<()> {
-        let (old, new) = (folder.join("a/old"), folder.join("b/c/new"));
+    fn apply_changes(disk: &dyn Disk, dir: &Path) -> io::Result<()> {
+        let (old, new) = (dir.join("a/old"), dir.join("b/c/new"));
         disk.write_atomically(&old, b"changed")?;
-        disk.create_dir_all(&folder.join("b/c"))?;
+        disk.create_dir_all(&dir.join("b/c"))?;
         let file = disk.open(&new, OpenMode::Create)?;
         file.write_all_at(&[b"one", b"two"], 1)?;
         file.set_len(5)?;
-        disk.rename(&new, &folder.join("b/renamed"))?;
-        disk.create_dir_all(&folder.join("d/e"))?;
-        disk.remove_dir_all(&folder.join("d"))?;
-        let kept = disk.open(&folder.join("a/kept"), OpenMode::ReadWrite)?;
+        disk.rename(&new, &dir.join("b/renamed"))?;
+        disk.create_dir_all(&dir.join("d/e"))?;
+        disk.remove_dir_all(&dir.join("d"))?;
+        let kept = disk.open(&dir.join("a/kept"), OpenMode::ReadWrite)?;
         kept.set_len(3)
     }
 
     /// Returns the paths and contents of everything under a directory.
-    // RENAME local found files
-    // RENAME content read_tree
-    fn content(disk: &dyn Disk, folder: &Path) -> Vec<(PathBuf, Vec<u8>)> {
-        let mut found = Vec::new();
-        for entry in disk.list(folder).expect("listed") {
-            let path = folder.join(&entry.name);
+    fn read_tree(disk: &dyn Disk, dir: &Path) -> Vec<(PathBuf, Vec<u8>)> {
+        let mut files = Vec::new();
+        for entry in disk.list(dir).expect("listed") {
+            let path = dir.join(&entry.name);
             if entry.is_dir {
-                found.push((path.clone(), Vec::new()));
-                found.extend(content(disk, &path));
+                files.push((path.clone(), Vec::new()));
+                files.extend(read_tree(disk, &path));
             } else {
                 let content = disk.read(&path).expect("read");
                 assert_eq!(content.len() as u64, entry.len);
-                found.push((path, content));
+                files.push((path, content));
             }
         }
-        found
+        files
     }
 
     #[test]
     fn dry_run_sees_its_changes_without_modifying_disk() {
-        let folder = tempfile::tempdir().expect("a folder");
-        let folder = folder.path();
-        fs::create_dir(folder.join("a")).expect("created");
-        fs::write(folder.join("a/old"), "old").expect("written");
-        fs::write(folder.join("a/kept"), "kept").expect("written");
-        let before = content(&OsDisk, folder);
+        let dir = tempfile::tempdir().expect("a folder");
+        let dir = dir.path();
+        fs::create_dir(dir.join("a")).expect("created");
+        fs::write(dir.join("a/old"), "old").expect("written");
+        fs::write(dir.join("a/kept"), "kept").expect("written");
+        let before = read_tree(&OsDisk, dir);
         let dry = DryRunDisk::default();
-        apply_changes(&dry, folder).expect("allowed");
-        assert_eq!(content(&OsDisk, folder), before);
-        let expected = content(&dry, folder);
-        apply_changes(&OsDisk, folder).expect("allowed");
-        assert_eq!(content(&OsDisk, folder), expected);
+        apply_changes(&dry, dir).expect("allowed");
+        assert_eq!(read_tree(&OsDisk, dir), before);
+        let expected = read_tree(&dry, dir);
+        apply_changes(&OsDisk, dir).expect("allowed");
+        assert_eq!(read_tree(&OsDisk, dir), expected);
     }
 
     #[test]
     fn dry_run_fails_with_same_errors_as_real_disk() {
-        let folder = tempfile::tempdir().expect("a folder");
-        let file = folder.path().join("file");
+        let dir = tempfile::tempdir().expect("a folder");
+        let file = dir.path().join("file");
         fs::write(&file, "").expect("written");
         let dry = DryRunDisk::default();
         for disk in [&dry as &dyn Disk, &OsDisk] {
-            let kind = |done: io::Result<()>| done.expect_err("impossible").kind();
+            let kind = |result: io::Result<()>| result.expect_err("impossible").kind();
             let below = file.join("below");
             assert_eq!(
                 kind(disk.create_dir_all(&below)),
                 io::ErrorKind::NotADirectory
             );
-            let missing = folder.path().join("missing");
+            let missing = dir.path().join("missing");
             assert_eq!(kind(disk.remove_file(&missing)), io::ErrorKind::NotFound);
             let opened = disk.open(&missing, OpenMode::ReadWrite).map(drop);
             assert_eq!(kind(opened), io::ErrorKind::NotFound);
         }
-        let path = folder.path().join(".lock");
-        let held = OsDisk.lock(&path).expect("free");
-        let refused = dry.lock(&path).err().expect("held").to_string();
+        let path = dir.path().join(".lock");
+        let guard = OsDisk.lock(&path).expect("free");
+        let message = dry.lock(&path).err().expect("held").to_string();
         assert!(
-            refused.contains(&std::process::id().to_string()),
-            "{refused}"
+            message.contains(&std::process::id().to_string()),
+            "{message}"
         );
         let ignoring = DryRunDisk::ignoring_locks();
         assert!(ignoring.lock(&path).is_ok());
-        assert_eq!(ignoring.holders(), [std::process::id()].into());
-        drop(held);
+        assert_eq!(ignoring.lock_holders(), [std::process::id()].into());
+        drop(guard);
         assert!(dry.lock(&path).is_ok());
     }
 }
-// RENAME all folder dir
-// RENAME all wanted new_len
-// RENAME all named by_name
-// RENAME all held guard
-// RENAME all refused message
-// RENAME all done result

@@ -50,7 +50,7 @@ impl FileLock {
         let metadata = file.metadata()?;
         if !lock_both(&file)? {
             drop(file);
-            return Err(lock_held_error(holder(&metadata)));
+            return Err(lock_held_error(find_lock_holder(&metadata)));
         }
         let (file, id) = (Some(file), file_id(&metadata));
         locked.insert(id);
@@ -97,15 +97,14 @@ fn is_granted(result: Result<(), Errno>) -> io::Result<bool> {
 
 /// Returns the ID of the process that has locked the file. `None` if there is none, or if it is not
 /// visible, for example from another container.
-// RENAME holder find_lock_holder
-pub(crate) fn holder(file: &Metadata) -> Option<u32> {
+pub(crate) fn find_lock_holder(file: &Metadata) -> Option<u32> {
     let locks = fs::read_to_string("/proc/locks").unwrap_or_default();
     let device = file.dev();
-    let wanted = format!("{:02x}:{:02x}:{}", major(device), minor(device), file.ino());
+    let file_key = format!("{:02x}:{:02x}:{}", major(device), minor(device), file.ino());
     locks.lines().find_map(|line| {
         let words: Vec<&str> = line.split_whitespace().collect();
         match words.as_slice() {
-            [_, "FLOCK" | "POSIX", _, _, process, file, ..] if *file == wanted => {
+            [_, "FLOCK" | "POSIX", _, _, process, file, ..] if *file == file_key => {
                 process.parse().ok()
             }
             _ => None,
@@ -121,4 +120,3 @@ pub(crate) fn lock_held_error(process: Option<u32>) -> io::Error {
     );
     io::Error::new(io::ErrorKind::WouldBlock, holder)
 }
-// RENAME all wanted file_key

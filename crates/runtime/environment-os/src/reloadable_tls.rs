@@ -51,16 +51,16 @@ impl<T> fmt::Debug for ReloadableTls<T> {
 
 impl<T> ReloadableTls<T> {
     #[must_use]
-    pub fn new(rules: Arc<T>) -> Self {
+    pub fn new(config: Arc<T>) -> Self {
         Self {
-            current: Arc::new(RwLock::new(rules)),
+            current: Arc::new(RwLock::new(config)),
             admission: watch::Sender::new(Admission::Open),
         }
     }
 
     /// Replaces the configuration for new connections.
-    pub fn replace(&self, rules: Arc<T>) {
-        *self.current.write().unwrap_or_else(PoisonError::into_inner) = rules;
+    pub fn replace(&self, config: Arc<T>) {
+        *self.current.write().unwrap_or_else(PoisonError::into_inner) = config;
     }
 
     fn current(&self) -> Arc<T> {
@@ -85,13 +85,13 @@ impl ReloadableTls<ServerConfig> {
     async fn wait_for_admission(&self) -> Result<(), FailedHandshake> {
         let mut admission = self.admission.subscribe();
         let decided = admission.wait_for(|it| *it != Admission::Pending);
-        let why = match tokio::time::timeout(HANDSHAKE_TIMEOUT, decided).await {
+        let reason = match tokio::time::timeout(HANDSHAKE_TIMEOUT, decided).await {
             Ok(Ok(admission)) if *admission == Admission::Open => return Ok(()),
             Ok(_) => "the dynamic settings of this listener cannot be used",
             Err(_) => "this broker has not received its settings from the controller yet",
         };
         Err(FailedHandshake {
-            reason: why.to_owned(),
+            reason: reason.to_owned(),
             is_untrusted: false,
         })
     }
@@ -132,5 +132,3 @@ impl ReloadableTls<ClientConfig> {
             .map_err(|error| tls::explain_server_failure(&error))
     }
 }
-// RENAME all rules config
-// RENAME all why reason

@@ -14,11 +14,11 @@ pub fn read_text(path: &Path) -> io::Result<String> {
 
 fn decode(bytes: Vec<u8>) -> String {
     match *bytes.as_slice() {
-        [0xff, 0xfe, ref rest @ ..] => utf16(rest, u16::from_le_bytes),
-        [0xfe, 0xff, ref rest @ ..] => utf16(rest, u16::from_be_bytes),
+        [0xff, 0xfe, ref rest @ ..] => decode_utf16(rest, u16::from_le_bytes),
+        [0xfe, 0xff, ref rest @ ..] => decode_utf16(rest, u16::from_be_bytes),
         // UTF-16 without a byte order mark. Text in the other encodings has no zero bytes.
-        [first, 0, ..] if first != 0 => utf16(&bytes, u16::from_le_bytes),
-        [0, second, ..] if second != 0 => utf16(&bytes, u16::from_be_bytes),
+        [first, 0, ..] if first != 0 => decode_utf16(&bytes, u16::from_le_bytes),
+        [0, second, ..] if second != 0 => decode_utf16(&bytes, u16::from_be_bytes),
         _ => match String::from_utf8(bytes) {
             Ok(mut text) => {
                 if text.starts_with(BYTE_ORDER_MARK) {
@@ -31,8 +31,7 @@ fn decode(bytes: Vec<u8>) -> String {
     }
 }
 
-// RENAME utf16 decode_utf16
-fn utf16(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> String {
+fn decode_utf16(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> String {
     let (pairs, _) = bytes.as_chunks();
     let units = pairs.iter().map(|&pair| unit(pair));
     let characters = char::decode_utf16(units);

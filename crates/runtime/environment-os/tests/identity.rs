@@ -51,8 +51,7 @@ fn ca() -> Ca {
     CertifiedIssuer::self_signed(params, KeyPair::generate().expect("a key")).expect("signed")
 }
 
-// RENAME signed issue_identity
-fn signed(ca: &Ca, name: &str) -> Identity {
+fn issue_identity(ca: &Ca, name: &str) -> Identity {
     let mut params = CertificateParams::new(vec!["localhost".to_owned()]).expect("parameters");
     let names = &mut params.distinguished_name;
     names.push(DnType::CommonName, name);
@@ -93,7 +92,7 @@ fn principal_comes_from_client_certificate_or_is_anonymous() {
     let plain = listener(None);
     let encrypted = listener(Some(ServerTls {
         revocation_lists: None,
-        identity: signed(&ca, "node"),
+        identity: issue_identity(&ca, "node"),
         trusted: trusted.clone(),
         requires_certificate: false,
         offered: EnabledProtocols::default(),
@@ -115,7 +114,7 @@ fn principal_comes_from_client_certificate_or_is_anonymous() {
     assert_eq!(request_principal(&mut stream), "User:ANONYMOUS NotNeeded");
     for (identity, name) in [
         (
-            Some(signed(&ca, "alice")),
+            Some(issue_identity(&ca, "alice")),
             "User:O=Example,CN=alice NotNeeded",
         ),
         (None, "User:ANONYMOUS NotNeeded"),

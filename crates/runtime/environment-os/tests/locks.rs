@@ -12,12 +12,9 @@ use environment::Disk;
 use environment_os::{DryRunDisk, OsDisk};
 use rustix::fs::FlockOperation::NonBlockingLockExclusive;
 
-// RENAME TEST TEST_NAME
-const TEST: &str = "lock_excludes_fcntl_and_flock_in_both_directions";
-// RENAME KIND LOCK_KIND_VAR
-const KIND: &str = "HIGHWATER_TEST_LOCK_KIND";
-// RENAME PATH LOCK_PATH_VAR
-const PATH: &str = "HIGHWATER_TEST_LOCK_PATH";
+const TEST_NAME: &str = "lock_excludes_fcntl_and_flock_in_both_directions";
+const LOCK_KIND_VAR: &str = "HIGHWATER_TEST_LOCK_KIND";
+const LOCK_PATH_VAR: &str = "HIGHWATER_TEST_LOCK_PATH";
 
 /// A child process that tries to take a lock, and holds it until dropped.
 struct Contender {
@@ -28,9 +25,9 @@ struct Contender {
 impl Contender {
     fn start(kind: &str, path: &Path) -> Self {
         let mut child = Command::new(env::current_exe().unwrap())
-            .args(["--exact", TEST, "--nocapture"])
-            .env(KIND, kind)
-            .env(PATH, path)
+            .args(["--exact", TEST_NAME, "--nocapture"])
+            .env(LOCK_KIND_VAR, kind)
+            .env(LOCK_PATH_VAR, path)
             .stdin(Stdio::piped())
             .stdout(Stdio::null())
             .stderr(Stdio::piped())
@@ -45,7 +42,7 @@ impl Contender {
 
     /// The body of the child process.
     fn run(kind: &str) {
-        let file = fs::File::create(env::var_os(PATH).unwrap()).unwrap();
+        let file = fs::File::create(env::var_os(LOCK_PATH_VAR).unwrap()).unwrap();
         let locked = match kind {
             "fcntl" => rustix::fs::fcntl_lock(&file, NonBlockingLockExclusive),
             _ => rustix::fs::flock(&file, NonBlockingLockExclusive),
@@ -65,7 +62,7 @@ impl Drop for Contender {
 /// This is a single test because a child forked by a parallel test would briefly share its `flock`.
 #[test]
 fn lock_excludes_fcntl_and_flock_in_both_directions() {
-    if let Ok(kind) = env::var(KIND) {
+    if let Ok(kind) = env::var(LOCK_KIND_VAR) {
         return Contender::run(&kind);
     }
     let directory = tempfile::tempdir().unwrap();

@@ -27,8 +27,8 @@ impl Node for ThrottlingNode {
         request: Bytes,
         _: &mut Vec<Output>,
     ) -> Reply {
-        let answer = Frame::from(request);
-        Reply::Throttled(Some(answer), Duration::from_millis(20))
+        let response = Frame::from(request);
+        Reply::Throttled(Some(response), Duration::from_millis(20))
     }
 
     fn on(&self, _: Now, event: Event, out: &mut Vec<Output>) {
@@ -43,9 +43,9 @@ impl Node for ThrottlingNode {
 fn round_trip(stream: &mut TcpStream) {
     let request = [0, 0, 0, 9, 0, 0, 0, 2, 0, 0, 0, 0, 1];
     stream.write_all(&request).expect("sent");
-    let mut answer = [0; 13];
-    stream.read_exact(&mut answer).expect("a response");
-    assert_eq!(answer, request);
+    let mut response = [0; 13];
+    stream.read_exact(&mut response).expect("a response");
+    assert_eq!(response, request);
 }
 
 #[test]
@@ -80,4 +80,3 @@ fn throttled_client_is_served_again() {
     }
     assert!(driver.stop(Duration::from_secs(5)));
 }
-// RENAME all answer response

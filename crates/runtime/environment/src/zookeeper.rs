@@ -89,12 +89,10 @@ impl fmt::Debug for ZookeeperCredentials {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ZookeeperClientTls {
     /// `zookeeper.ssl.truststore.location`: a PEM file with the trusted CA certificates.
-    // RENAME trust truststore_path
-    pub trust: PathBuf,
+    pub truststore_path: PathBuf,
     /// `zookeeper.ssl.keystore.location`: a PEM file with this node's certificate and private key,
     /// for servers that require client authentication.
-    // RENAME identity keystore_path
-    pub identity: Option<PathBuf>,
+    pub keystore_path: Option<PathBuf>,
     /// `zookeeper.ssl.endpoint.identification.algorithm`: whether the server's certificate must
     /// match its host name.
     pub verifies_host: bool,

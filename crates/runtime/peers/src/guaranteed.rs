@@ -58,9 +58,7 @@ const GUARANTEED_VERSIONS: [(ApiKey, &[(MetadataVersion, i16)]); 15] = [
 
 /// Returns the highest version of `api` that every node supports at `level`, or `None` if unknown.
 pub(crate) fn guaranteed_version(api: ApiKey, level: MetadataVersion) -> Option<i16> {
-    let (_, versions) = GUARANTEED_VERSIONS
-        .iter()
-        .find(|(known, _)| *known == api)?;
+    let (_, versions) = GUARANTEED_VERSIONS.iter().find(|(key, _)| *key == api)?;
     let reached = versions.iter().rev().find(|(from, _)| *from <= level);
     reached.map(|(_, version)| *version)
 }
@@ -100,4 +98,3 @@ mod tests {
         assert_eq!(guaranteed_version(ApiKey::Fetch, MetadataVersion(7)), None);
     }
 }
-// RENAME all known key

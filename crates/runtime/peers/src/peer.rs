@@ -254,7 +254,7 @@ impl Peer {
             self.request_versions(call.deadline);
         }
         match &self.peer_versions {
-            Some(offered) => offered
+            Some(supported) => supported
                 .choose(api, &versions)
                 .map_or(VersionChoice::Unsupported, VersionChoice::Version),
             None => guaranteed.map_or(VersionChoice::Unknown, VersionChoice::Version),
@@ -262,7 +262,7 @@ impl Peer {
     }
 
     fn request_versions(&mut self, deadline: Instant) {
-        let correlation_id = self.correlation_id();
+        let correlation_id = self.allocate_correlation_id();
         self.send_internal(
             RequestKind::ApiVersions,
             api_versions_request(correlation_id),
@@ -289,18 +289,17 @@ impl Peer {
         });
     }
 
-    // RENAME correlation_id allocate_correlation_id
-    fn correlation_id(&mut self) -> i32 {
+    fn allocate_correlation_id(&mut self) -> i32 {
         self.next_correlation_id = self.next_correlation_id.wrapping_add(1) & i32::MAX;
         self.next_correlation_id
     }
 
     fn send(&mut self, now: Instant, call: PendingCall, version: i16) {
-        let own = self.correlation_id();
-        let Ok(frame) = call.request.encode(version, own) else {
+        let assigned_id = self.allocate_correlation_id();
+        let Ok(frame) = call.request.encode(version, assigned_id) else {
             return self.complete_call(call.id, Err(CallError::Unsupported));
         };
-        let sent = correlation_id(&frame).filter(|_| self.writer.push(frame).is_ok());
+        let sent = read_correlation_id(&frame).filter(|_| self.writer.push(frame).is_ok());
         match sent {
             Some(correlation_id) => self.in_flight.push_back(InFlight {
                 version,
@@ -320,27 +319,27 @@ impl Peer {
     /// that the peer no longer supports. The peer closes the connection on such a request, so those
     /// calls are retried on a new one.
     fn on_versions_response(&mut self, now: Instant, response: Bytes) {
-        let offered = self
+        let supported = self
             .version_cache
             .insert(&self.endpoint, SupportedVersions::read(response));
-        let is_refused = |sent: &InFlight| {
+        let is_unsupported = |sent: &InFlight| {
             let call = sent.kind.call();
-            call.is_some_and(|call| !offered.supports(call.request.api_key(), sent.version))
+            call.is_some_and(|call| !supported.supports(call.request.api_key(), sent.version))
         };
-        if self.in_flight.iter().any(is_refused) {
-            let (refused, others) = std::mem::take(&mut self.in_flight)
+        if self.in_flight.iter().any(is_unsupported) {
+            let (unsupported, others) = std::mem::take(&mut self.in_flight)
                 .into_iter()
-                .partition(is_refused);
+                .partition(is_unsupported);
             self.in_flight = others;
-            let refused: VecDeque<InFlight> = refused;
-            let refused = refused.into_iter().rev();
-            for call in refused.filter_map(|sent| sent.kind.into_call()) {
+            let unsupported: VecDeque<InFlight> = unsupported;
+            let unsupported = unsupported.into_iter().rev();
+            for call in unsupported.filter_map(|sent| sent.kind.into_call()) {
                 self.queued.push_front(call);
             }
             self.fail_in_flight();
             self.state = State::Broken;
         }
-        self.peer_versions = Some(offered);
+        self.peer_versions = Some(supported);
         self.send_queued(now);
     }
 
@@ -378,7 +377,7 @@ impl Peer {
             call.deadline = now + call.timeout;
         }
         match login {
-            Some(attempt) => self.authenticate(now, attempt),
+            Some(sasl_client) => self.authenticate(now, sasl_client),
             None => self.send_queued(now),
         }
     }
@@ -436,15 +435,11 @@ impl Peer {
                     // cannot be trusted.
                     let is_next =
                         |first: &mut InFlight| Some(first.correlation_id) == correlation_id;
-                    let Some(InFlight {
-                        kind: asked,
-                        version,
-                        ..
-                    }) = self.in_flight.pop_front_if(is_next)
+                    let Some(InFlight { kind, version, .. }) = self.in_flight.pop_front_if(is_next)
                     else {
                         break;
                     };
-                    match asked {
+                    match kind {
                         RequestKind::Call(call) => {
                             let frame = response;
                             self.complete_call(call.id, Ok(Response { version, frame }));
@@ -488,7 +483,7 @@ impl Peer {
     /// Returns the capacity of the read buffer that the connection needs, or `None` if it has one.
     #[must_use]
     pub fn buffer_bytes_wanted(&self) -> Option<usize> {
-        (!self.reader.holds_buffer()).then(|| self.reader.buffer_bytes_wanted())
+        (!self.reader.holds_buffer()).then(|| self.reader.preferred_buffer_bytes())
     }
 
     /// Gives up the read buffer if it is empty, so that other connections can use it.
@@ -505,25 +500,24 @@ impl Peer {
     pub fn feed(&mut self, now: Instant, mut bytes: &[u8]) {
         while self.state == State::Up && !bytes.is_empty() {
             let mut space = self.read_buffer();
-            let (some, rest) = bytes.split_at(bytes.len().min(space.remaining_mut()));
-            space.put_slice(some);
+            let (chunk, rest) = bytes.split_at(bytes.len().min(space.remaining_mut()));
+            space.put_slice(chunk);
             bytes = rest;
-            self.on_read(now, some.len());
+            self.on_read(now, chunk.len());
         }
     }
 }
 
 /// Returns the correlation ID from bytes 4 to 8 of a request, which may span pieces.
-// RENAME correlation_id read_correlation_id
-fn correlation_id(frame: &Frame) -> Option<i32> {
+fn read_correlation_id(frame: &Frame) -> Option<i32> {
     let mut head = [0_u8; 8];
     let mut filled = 0;
     for piece in &frame.pieces {
         let Piece::Bytes(bytes) = piece else {
             return None;
         };
-        for (place, byte) in head.iter_mut().skip(filled).zip(bytes) {
-            *place = *byte;
+        for (slot, byte) in head.iter_mut().skip(filled).zip(bytes) {
+            *slot = *byte;
             filled += 1;
         }
     }
@@ -536,11 +530,3 @@ mod timeouts;
 
 #[cfg(test)]
 mod tests;
-// RENAME all offered supported
-// RENAME all is_refused is_unsupported
-// RENAME all refused unsupported
-// RENAME all own assigned_id
-// RENAME all asked kind
-// RENAME all attempt sasl_client
-// RENAME all place slot
-// RENAME all some chunk

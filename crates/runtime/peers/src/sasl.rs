@@ -14,8 +14,7 @@ const AUTHENTICATE_VERSION: i16 = 1;
 /// A SASL exchange in progress.
 #[derive(Debug)]
 pub(crate) struct SaslExchange {
-    // RENAME attempt client
-    attempt: SaslClient,
+    client: SaslClient,
     /// The next SASL token, or `None` until the peer has accepted the mechanism.
     message: Option<Vec<u8>>,
 }
@@ -32,9 +31,9 @@ pub(crate) enum SaslStep {
 }
 
 impl SaslExchange {
-    pub(crate) fn new(attempt: SaslClient) -> Self {
+    pub(crate) fn new(client: SaslClient) -> Self {
         Self {
-            attempt,
+            client,
             message: None,
         }
     }
@@ -44,15 +43,15 @@ impl SaslExchange {
         match &self.message {
             None => {
                 let request = SaslHandshakeRequest {
-                    mechanism: self.attempt.mechanism().name().into(),
+                    mechanism: self.client.mechanism().name().into(),
                 };
-                encoded(HANDSHAKE_VERSION, correlation_id, &request)
+                encode_sasl_request(HANDSHAKE_VERSION, correlation_id, &request)
             }
             Some(message) => {
                 let request = SaslAuthenticateRequest {
                     auth_bytes: message.clone().into(),
                 };
-                encoded(AUTHENTICATE_VERSION, correlation_id, &request)
+                encode_sasl_request(AUTHENTICATE_VERSION, correlation_id, &request)
             }
         }
     }
@@ -76,12 +75,12 @@ impl SaslExchange {
                     true => "its listener has no SASL".to_owned(),
                     false => format!(
                         "it does not have the mechanism {}, but {}",
-                        self.attempt.mechanism(),
+                        self.client.mechanism(),
                         names.join(", ")
                     ),
                 });
             }
-            self.message = Some(self.attempt.initial_response());
+            self.message = Some(self.client.initial_response());
             return SaslStep::Continue;
         }
         let Ok((_, response)) =
@@ -93,7 +92,7 @@ impl SaslExchange {
             let reported = response.error_message.unwrap_or_default();
             return SaslStep::Failed(format!("it says \"{reported}\""));
         }
-        match self.attempt.evaluate_challenge(&response.auth_bytes) {
+        match self.client.evaluate_challenge(&response.auth_bytes) {
             Ok(Some(message)) => {
                 self.message = Some(message);
                 SaslStep::Continue
@@ -104,8 +103,10 @@ impl SaslExchange {
     }
 }
 
-// RENAME encoded encode_sasl_request
-fn encoded<R: Request>(version: i16, correlation_id: i32, request: &R) -> Option<Frame> {
+fn encode_sasl_request<R: Request>(
+    version: i16,
+    correlation_id: i32,
+    request: &R,
+) -> Option<Frame> {
     encode_request(version, correlation_id, Some("highwater"), request).ok()
 }
-// RENAME all attempt client

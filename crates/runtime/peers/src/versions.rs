@@ -47,9 +47,9 @@ impl SupportedVersions {
     }
 
     fn range(&self, api: i16) -> Option<(i16, i16)> {
-        let place = self.0.binary_search_by_key(&api, |(api, ..)| *api).ok()?;
+        let index = self.0.binary_search_by_key(&api, |(api, ..)| *api).ok()?;
         self.0
-            .get(place)
+            .get(index)
             .map(|(_, lowest, highest)| (*lowest, *highest))
     }
 
@@ -95,12 +95,10 @@ impl VersionCache {
     pub(crate) fn insert(
         &self,
         endpoint: &Endpoint,
-        offered: SupportedVersions,
+        supported: SupportedVersions,
     ) -> Arc<SupportedVersions> {
-        let offered = Arc::new(offered);
-        self.lock().insert(endpoint.clone(), Arc::clone(&offered));
-        offered
+        let supported = Arc::new(supported);
+        self.lock().insert(endpoint.clone(), Arc::clone(&supported));
+        supported
     }
 }
-// RENAME all place index
-// RENAME all offered supported

@@ -123,10 +123,8 @@ impl fmt::Display for CloseReason {
 /// A request that has started but whose response has not been written yet.
 #[derive(Debug)]
 struct Slot {
-    // RENAME charged charged_bytes
-    charged: usize,
-    // RENAME turn concurrency
-    turn: Concurrency,
+    charged_bytes: usize,
+    concurrency: Concurrency,
     /// `None` until the request completes.
     reply: Option<Reply>,
 }
@@ -134,8 +132,7 @@ struct Slot {
 /// A received request that must wait for earlier ones to complete.
 #[derive(Debug)]
 struct BlockedRequest {
-    // RENAME charged charged_bytes
-    charged: usize,
+    charged_bytes: usize,
     frame: Bytes,
 }
 
@@ -165,8 +162,7 @@ pub struct Connection {
     speaks_kafka: bool,
     /// Sequence number of the first slot.
     first_sequence: u64,
-    // RENAME charged_pending pending_request_bytes
-    charged_pending: usize,
+    pending_request_bytes: usize,
     overdraft: Option<Overdraft>,
     /// Whether the last read was denied for lack of memory. If so, a lack of progress is not the
     /// client's fault.
@@ -203,7 +199,7 @@ impl Connection {
             blocked: None,
             speaks_kafka: false,
             first_sequence: 0,
-            charged_pending: 0,
+            pending_request_bytes: 0,
             overdraft: None,
             was_denied_memory: false,
             last_progress: now,
@@ -231,15 +227,16 @@ impl Connection {
 
     /// Applies the size limit and deadline for the current authentication state.
     fn apply_authentication_limits(&mut self) {
-        let is_missing = self.info.login == AuthenticationState::Pending;
-        let (bytes, until) = match is_missing {
+        let is_unauthenticated = self.info.login == AuthenticationState::Pending;
+        let (bytes, until) = match is_unauthenticated {
             true => (
                 self.limits.unauthenticated_bytes_max,
                 self.last_progress + AUTHENTICATION_TIMEOUT,
             ),
             false => (self.limits.request_bytes_max, Instant::NEVER),
         };
-        self.reader.limit(bytes.min(self.limits.request_bytes_max));
+        self.reader
+            .set_max_frame_bytes(bytes.min(self.limits.request_bytes_max));
         self.authentication_deadline = until;
     }
 
@@ -299,17 +296,20 @@ impl Connection {
         if self.is_muted() {
             return None;
         }
-        let held = self.blocked.take().or_else(|| self.split_request())?;
-        let turn = Concurrency::of(&held.frame);
-        if !self.pipeline.try_start(turn) {
-            self.blocked = Some(held);
+        let request = self.blocked.take().or_else(|| self.split_request())?;
+        let concurrency = Concurrency::of(&request.frame);
+        if !self.pipeline.try_start(concurrency) {
+            self.blocked = Some(request);
             return None;
         }
-        let BlockedRequest { charged, frame } = held;
+        let BlockedRequest {
+            charged_bytes: charged,
+            frame,
+        } = request;
         let sequence = self.first_sequence + self.slots.len() as u64;
         self.slots.push_back(Slot {
-            charged,
-            turn,
+            charged_bytes: charged,
+            concurrency,
             reply: None,
         });
         Some((
@@ -335,8 +335,11 @@ impl Connection {
         match self.reader.next_frame() {
             Ok(frame) => {
                 let charged = before - self.reader.buffered();
-                self.charged_pending += charged;
-                frame.map(|frame| BlockedRequest { charged, frame })
+                self.pending_request_bytes += charged;
+                frame.map(|frame| BlockedRequest {
+                    charged_bytes: charged,
+                    frame,
+                })
             }
             Err(error) => {
                 self.close(match self.info.login {
@@ -373,13 +376,16 @@ impl Connection {
             other => (other, None),
         };
         slot.reply = Some(reply);
-        self.pipeline.finish(slot.turn);
+        self.pipeline.finish(slot.concurrency);
         if let Some(identity) = identity {
             (self.info.principal, self.info.login) = identity;
             self.apply_authentication_limits();
         }
-        let is_next_known = |it: &Self| it.slots.front().is_some_and(|slot| slot.reply.is_some());
-        while self.closing.is_none() && self.failed_authentication.is_none() && is_next_known(self)
+        let is_next_complete =
+            |it: &Self| it.slots.front().is_some_and(|slot| slot.reply.is_some());
+        while self.closing.is_none()
+            && self.failed_authentication.is_none()
+            && is_next_complete(self)
         {
             self.reduce_charge(0, 0);
             let Some(Slot { reply, .. }) = self.slots.pop_front() else {
@@ -443,7 +449,7 @@ impl Connection {
     /// deadline, so a driver can keep an earlier timer and check again when it fires.
     #[must_use]
     pub fn deadline(&self) -> Instant {
-        let refusal = self
+        let failure_response_at = self
             .failed_authentication
             .as_ref()
             .map_or(Instant::NEVER, |it| it.send_at);
@@ -455,7 +461,7 @@ impl Connection {
         };
         let idle = idle
             .min(self.authentication_deadline)
-            .min(refusal)
+            .min(failure_response_at)
             .min(throttled);
         if self.has_large_partial_request() {
             idle.min(self.stall_deadline())
@@ -506,7 +512,7 @@ impl Connection {
     /// Returns the capacity of the read buffer that the connection needs, or `None` if it has one.
     #[must_use]
     pub fn buffer_bytes_wanted(&self) -> Option<usize> {
-        (!self.reader.holds_buffer()).then(|| self.reader.buffer_bytes_wanted())
+        (!self.reader.holds_buffer()).then(|| self.reader.preferred_buffer_bytes())
     }
 
     /// Gives up the read buffer if it is empty, so that other connections can use it.
@@ -536,8 +542,3 @@ mod memory;
 
 #[cfg(test)]
 mod tests;
-// RENAME all turn concurrency
-// RENAME all held request
-// RENAME all refusal failure_response_at
-// RENAME all is_missing is_unauthenticated
-// RENAME all is_next_known is_next_complete

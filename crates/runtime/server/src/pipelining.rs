@@ -41,22 +41,23 @@ pub(crate) struct Pipeline {
 
 impl Pipeline {
     /// Starts a request and returns `true`, unless it must wait.
-    pub(crate) fn try_start(&mut self, turn: Concurrency) -> bool {
-        if turn == Concurrency::Unrestricted {
+    pub(crate) fn try_start(&mut self, concurrency: Concurrency) -> bool {
+        if concurrency == Concurrency::Unrestricted {
             return true;
         }
-        let joins = turn != Concurrency::Exclusive && self.concurrency == Some(turn);
-        if self.in_flight > 0 && !joins {
+        let can_overlap =
+            concurrency != Concurrency::Exclusive && self.concurrency == Some(concurrency);
+        if self.in_flight > 0 && !can_overlap {
             return false;
         }
-        self.concurrency = Some(turn);
+        self.concurrency = Some(concurrency);
         self.in_flight += 1;
         true
     }
 
     /// Records that a started request has completed.
-    pub(crate) fn finish(&mut self, turn: Concurrency) {
-        if turn != Concurrency::Unrestricted {
+    pub(crate) fn finish(&mut self, concurrency: Concurrency) {
+        if concurrency != Concurrency::Unrestricted {
             self.in_flight -= 1;
         }
     }
@@ -66,8 +67,7 @@ impl Pipeline {
 mod tests {
     use super::*;
 
-    // RENAME turn concurrency_of
-    fn turn(api: ApiKey) -> Concurrency {
+    fn concurrency_of(api: ApiKey) -> Concurrency {
         Concurrency::of(&api.code().to_be_bytes())
     }
 
@@ -85,16 +85,19 @@ mod tests {
             (ApiKey::CreateTopics, ApiKey::Metadata, false),
             (ApiKey::JoinGroup, ApiKey::JoinGroup, false),
         ] {
-            let mut turns = Pipeline::default();
-            assert!(turns.try_start(turn(first)));
+            let mut pipeline = Pipeline::default();
+            assert!(pipeline.try_start(concurrency_of(first)));
             assert_eq!(
-                turns.try_start(turn(second)),
+                pipeline.try_start(concurrency_of(second)),
                 overlap,
                 "{second} behind {first}"
             );
             if !overlap {
-                turns.finish(turn(first));
-                assert!(turns.try_start(turn(second)), "{second} after {first}");
+                pipeline.finish(concurrency_of(first));
+                assert!(
+                    pipeline.try_start(concurrency_of(second)),
+                    "{second} after {first}"
+                );
             }
         }
     }
@@ -108,6 +111,3 @@ mod tests {
         );
     }
 }
-// RENAME all turn concurrency
-// RENAME all turns pipeline
-// RENAME all joins can_overlap

@@ -71,9 +71,9 @@ impl SaslClient {
     #[must_use]
     pub fn initial_response(&self) -> Vec<u8> {
         match &self.state {
-            State::Plain { user, password } => plain::message(user, &password.0),
+            State::Plain { user, password } => plain::encode_message(user, &password.0),
             State::Scram(client) => client.first(),
-            State::Oauth(token) => oauth::message(&token.0),
+            State::Oauth(token) => oauth::encode_message(&token.0),
         }
     }
 
@@ -81,14 +81,13 @@ impl SaslClient {
     /// complete. Fails if the server's message is invalid.
     pub fn evaluate_challenge(
         &mut self,
-        answer: &[u8],
+        challenge: &[u8],
     ) -> Result<Option<Vec<u8>>, SaslClientError> {
         match &mut self.state {
             State::Plain { .. } => Ok(None),
-            State::Scram(client) => client.next(answer),
+            State::Scram(client) => client.handle_message(challenge),
             // A non-empty challenge reports a rejected token, which the client must acknowledge.
-            State::Oauth(_) => Ok((!answer.is_empty()).then(|| vec![1])),
+            State::Oauth(_) => Ok((!challenge.is_empty()).then(|| vec![1])),
         }
     }
 }
-// RENAME all answer challenge

@@ -67,10 +67,9 @@ mod tests {
 
     #[test]
     fn long_text_is_truncated_between_characters() {
-        let shown = |text: &str| ClientText::with_limit(text, 5).to_string();
-        assert_eq!(shown("abcde"), "abcde");
-        assert_eq!(shown("abcdé1"), "abcd... (7 bytes)");
-        assert_eq!(shown("\n\n\n"), r"\n\n... (3 bytes)");
+        let display = |text: &str| ClientText::with_limit(text, 5).to_string();
+        assert_eq!(display("abcde"), "abcde");
+        assert_eq!(display("abcdé1"), "abcd... (7 bytes)");
+        assert_eq!(display("\n\n\n"), r"\n\n... (3 bytes)");
     }
 }
-// RENAME all shown display

@@ -7,33 +7,32 @@ use crate::server::{Authenticated, AuthenticationFailure, CredentialStore, Step}
 
 /// Builds the client's only message: an empty authorization ID, the user name and the password,
 /// separated by NUL bytes.
-// RENAME message encode_message
-pub(crate) fn message(user: &str, password: &str) -> Vec<u8> {
+pub(crate) fn encode_message(user: &str, password: &str) -> Vec<u8> {
     format!("\0{user}\0{password}").into_bytes()
 }
 
-// RENAME check authenticate
-pub(crate) fn check(message: &[u8], users: &dyn CredentialStore) -> Step {
-    let refuse = |reported: &str| Step::Failed(AuthenticationFailure::public(reported));
+pub(crate) fn authenticate(message: &[u8], users: &dyn CredentialStore) -> Step {
+    let reject = |error_message: &str| Step::Failed(AuthenticationFailure::public(error_message));
     let parts: Vec<&[u8]> = message.split(|byte| *byte == 0).take(4).collect();
-    let [act_as, user, password] = parts[..] else {
-        let reported = format!(
+    let [authorization_id, user, password] = parts[..] else {
+        let error_message = format!(
             "Invalid SASL/PLAIN response: expected 3 tokens, got {}",
             parts.len()
         );
-        return refuse(&reported);
+        return reject(&error_message);
     };
-    let texts = [act_as, user, password].map(std::str::from_utf8);
-    let [Ok(act_as), Ok(user), Ok(password)] = texts else {
-        return refuse("Authentication failed: Invalid username or password");
+    let texts = [authorization_id, user, password].map(std::str::from_utf8);
+    let [Ok(authorization_id), Ok(user), Ok(password)] = texts else {
+        return reject("Authentication failed: Invalid username or password");
     };
     if user.is_empty() {
-        return refuse("Authentication failed: username not specified");
+        return reject("Authentication failed: username not specified");
     }
-    let refuse =
-        |reported: &str| Step::Failed(AuthenticationFailure::public(reported).with_user(user));
+    let reject = |error_message: &str| {
+        Step::Failed(AuthenticationFailure::public(error_message).with_user(user))
+    };
     if password.is_empty() {
-        return refuse("Authentication failed: password not specified");
+        return reject("Authentication failed: password not specified");
     }
     if !users.has_password(user, password) {
         return Step::Failed(AuthenticationFailure {
@@ -46,8 +45,8 @@ pub(crate) fn check(message: &[u8], users: &dyn CredentialStore) -> Step {
             is_token: false,
         });
     }
-    if !act_as.is_empty() && act_as != user {
-        return refuse(
+    if !authorization_id.is_empty() && authorization_id != user {
+        return reject(
             "Authentication failed: Client requested an authorization id that is different from \
              username",
         );
@@ -93,32 +92,30 @@ mod tests {
         let login = |message: &[u8]| match SaslServer::new(Mechanism::Plain, String::new())
             .evaluate_response(message, &Alice)
         {
-            Step::Done(answer, proven) if answer.is_empty() => Ok(proven.principal.to_string()),
-            Step::Failed(refusal) => Err(refusal.client_message.expect("a reason")),
+            Step::Done(response, identity) if response.is_empty() => {
+                Ok(identity.principal.to_string())
+            }
+            Step::Failed(failure) => Err(failure.client_message.expect("a reason")),
             other => panic!("{other:?}"),
         };
-        assert_eq!(login(&message("alice", "secret")), Ok("User:alice".into()));
+        assert_eq!(
+            login(&encode_message("alice", "secret")),
+            Ok("User:alice".into())
+        );
         assert_eq!(login(b"alice\0alice\0secret"), Ok("User:alice".into()));
         let invalid = Err("Authentication failed: Invalid username or password".to_owned());
-        assert_eq!(login(&message("alice", "Secret")), invalid);
-        assert_eq!(login(&message("bob", "secret")), invalid);
+        assert_eq!(login(&encode_message("alice", "Secret")), invalid);
+        assert_eq!(login(&encode_message("bob", "secret")), invalid);
         assert_eq!(login(b"\0alice\0\xff"), invalid);
-        for (message, why) in [
+        for (message, expected) in [
             (&b""[..], "expected 3 tokens, got 1"),
             (b"\0alice\0secret\0", "got 4"),
             (b"\0\0secret", "username not specified"),
             (b"\0alice\0", "password not specified"),
             (b"bob\0alice\0secret", "different from username"),
         ] {
-            let reported = login(message).expect_err(why);
-            assert!(reported.contains(why), "{reported}");
+            let error_message = login(message).expect_err(expected);
+            assert!(error_message.contains(expected), "{error_message}");
         }
     }
 }
-// RENAME all refuse reject
-// RENAME all reported error_message
-// RENAME all act_as authorization_id
-// RENAME all answer response
-// RENAME all proven identity
-// RENAME all refusal failure
-// RENAME all why expected

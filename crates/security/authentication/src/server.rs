@@ -54,10 +54,10 @@ pub struct AuthenticationFailure {
 impl AuthenticationFailure {
     /// Creates a failure whose reason may be sent to the client.
     #[must_use]
-    pub fn public(reported: &str) -> Self {
+    pub fn public(message: &str) -> Self {
         Self {
-            client_message: Some(reported.to_owned()),
-            reason: reported.to_owned(),
+            client_message: Some(message.to_owned()),
+            reason: message.to_owned(),
             user: None,
             is_token: false,
         }
@@ -88,8 +88,7 @@ enum State {
     Plain,
     Scram(ScramServer),
     Oauth(OauthServer),
-    // RENAME Over Finished
-    Over,
+    Finished,
 }
 
 /// The server's state during one SASL authentication.
@@ -113,22 +112,21 @@ impl SaslServer {
     pub fn pending_failure(&self) -> Option<&AuthenticationFailure> {
         match &self.0 {
             State::Oauth(server) => server.pending_failure.as_ref(),
-            State::Plain | State::Scram(_) | State::Over => None,
+            State::Plain | State::Scram(_) | State::Finished => None,
         }
     }
 
     /// Handles a client message.
     pub fn evaluate_response(&mut self, message: &[u8], users: &dyn CredentialStore) -> Step {
         let step = match &mut self.0 {
-            State::Plain => plain::check(message, users),
-            State::Scram(server) => server.next(message, users),
-            State::Oauth(server) => server.next(message, users),
-            State::Over => Step::Failed(AuthenticationFailure::public("the exchange is over")),
+            State::Plain => plain::authenticate(message, users),
+            State::Scram(server) => server.handle_message(message, users),
+            State::Oauth(server) => server.handle_message(message, users),
+            State::Finished => Step::Failed(AuthenticationFailure::public("the exchange is over")),
         };
         if !matches!(step, Step::Continue(_)) {
-            self.0 = State::Over;
+            self.0 = State::Finished;
         }
         step
     }
 }
-// RENAME all reported message

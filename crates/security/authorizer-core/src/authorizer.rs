@@ -133,11 +133,14 @@ impl<'s> Authorizer<'s> {
         operation: Operation,
         resource_type: ResourceType,
     ) -> bool {
-        let unnamed = Resource {
+        let placeholder = Resource {
             resource_type,
             name: PLACEHOLDER_NAME,
         };
-        if self.decide(entries, client, operation, unnamed).is_allowed {
+        if self
+            .decide(entries, client, operation, placeholder)
+            .is_allowed
+        {
             return true;
         }
         let mut denied = BTreeSet::new();
@@ -162,37 +165,35 @@ impl<'s> Authorizer<'s> {
             let ends = name
                 .char_indices()
                 .map(|(at, character)| at + character.len_utf8());
-            let mut beginnings = ends.map(|end| (true, &name[..end]));
+            let mut prefixes = ends.map(|end| (true, &name[..end]));
             !is_prefixed && denied.contains(&(false, *name))
-                || beginnings.any(|beginning| denied.contains(&beginning))
+                || prefixes.any(|prefix| denied.contains(&prefix))
         };
-        let is_everything = |(is_prefixed, name): &(bool, &str)| !is_prefixed && *name == "*";
+        let is_wildcard = |(is_prefixed, name): &(bool, &str)| !is_prefixed && *name == "*";
         allowed
             .iter()
-            .any(|pattern| is_everything(pattern) || !is_denied(pattern))
+            .any(|pattern| is_wildcard(pattern) || !is_denied(pattern))
     }
 }
 
 /// Returns the entries of a pattern that match the client's principal and host.
-// RENAME local own exact
 fn entries_for_client<'a, 'c>(
     pattern: &'a EntriesByPrincipal,
     client: &'c Client,
-    everybody: &Principal,
+    wildcard: &Principal,
 ) -> impl Iterator<Item = &'a AccessControlEntry> + use<'a, 'c> {
-    let own = pattern.get(&*client.principal);
-    let own = own.filter(|_| *client.principal != *everybody);
-    let all = own.into_iter().chain(pattern.get(everybody));
+    let exact = pattern.get(&*client.principal);
+    let exact = exact.filter(|_| *client.principal != *wildcard);
+    let all = exact.into_iter().chain(pattern.get(wildcard));
     all.flat_map(|entries| entries.iter())
         .filter(|entry| entry.hosts.contains(&client.host))
 }
 
 /// Returns the permission that an entry gives for `operation`, if it applies. Allowing READ, WRITE,
 /// DELETE or ALTER implies DESCRIBE, but denying them does not deny it.
-// RENAME local own entry_operation
 fn permission_for(entry: &AccessControlEntryRecord, operation: Operation) -> Option<Permission> {
     let permission = Permission::from_number(entry.permission_type)?;
-    let own = Operation::from_number(entry.operation)?;
+    let entry_operation = Operation::from_number(entry.operation)?;
     let implies: &[Operation] = match (permission, operation) {
         (Permission::Allow, Operation::Describe) => &[
             Operation::Read,
@@ -203,12 +204,8 @@ fn permission_for(entry: &AccessControlEntryRecord, operation: Operation) -> Opt
         (Permission::Allow, Operation::DescribeConfigs) => &[Operation::AlterConfigs],
         _ => &[],
     };
-    let is_meant = own == Operation::All || own == operation || implies.contains(&own);
-    is_meant.then_some(permission)
+    let applies = entry_operation == Operation::All
+        || entry_operation == operation
+        || implies.contains(&entry_operation);
+    applies.then_some(permission)
 }
-// RENAME all everybody wildcard
-// RENAME all is_meant applies
-// RENAME all beginnings prefixes
-// RENAME all beginning prefix
-// RENAME all is_everything is_wildcard
-// RENAME all unnamed placeholder

@@ -66,31 +66,32 @@ pub fn decide_create_acls(
     image: &Image,
     entries: &[AccessControlEntryRecord],
 ) -> (Vec<Record>, Vec<Result<(), CreateAclError>>) {
-    let known = &image.security_and_quotas().access_control;
+    let existing = &image.security_and_quotas().access_control;
     let mut created: Vec<AccessControlEntryRecord> = Vec::new();
     let mut seen = BTreeSet::new();
-    let mut outcome = Vec::with_capacity(entries.len());
+    let mut results = Vec::with_capacity(entries.len());
     for entry in entries {
-        let checked = check(image, entry);
+        let checked = validate_entry(image, entry);
         if checked.is_ok() {
-            let same = |other: &AccessControlEntryRecord| content(other) == content(entry);
-            let exists = known
+            let same = |other: &AccessControlEntryRecord| {
+                fields_without_id(other) == fields_without_id(entry)
+            };
+            let exists = existing
                 .with_same_pattern_and_principal(entry)
                 .iter()
-                .any(|known| same(&known.record));
-            if !exists && seen.insert(content(entry)) {
+                .any(|existing| same(&existing.record));
+            if !exists && seen.insert(fields_without_id(entry)) {
                 created.push(entry.clone());
             }
         }
-        outcome.push(checked);
+        results.push(checked);
     }
     let records = created.into_iter().map(Record::from).collect();
-    (records, outcome)
+    (records, results)
 }
 
 /// Returns all fields except the ID.
-// RENAME content fields_without_id
-fn content(entry: &AccessControlEntryRecord) -> (i8, i8, i8, i8, &str, &str, &str) {
+fn fields_without_id(entry: &AccessControlEntryRecord) -> (i8, i8, i8, i8, &str, &str, &str) {
     (
         entry.resource_type,
         entry.pattern_type,
@@ -102,8 +103,7 @@ fn content(entry: &AccessControlEntryRecord) -> (i8, i8, i8, i8, &str, &str, &st
     )
 }
 
-// RENAME check validate_entry
-fn check(image: &Image, entry: &AccessControlEntryRecord) -> Result<(), CreateAclError> {
+fn validate_entry(image: &Image, entry: &AccessControlEntryRecord) -> Result<(), CreateAclError> {
     let resource_type = ResourceType::from_number(entry.resource_type)
         .ok_or(CreateAclError::ResourceType(entry.resource_type))?;
     PatternType::from_number(entry.pattern_type)
@@ -138,7 +138,7 @@ fn check_host(image: &Image, host: &str) -> Result<(), CreateAclError> {
     }
     match host.parse::<AddressRange>() {
         Ok(_) => Ok(()),
-        Err(why) => Err(CreateAclError::Range(host.to_owned(), why)),
+        Err(error) => Err(CreateAclError::Range(host.to_owned(), error)),
     }
 }
 
@@ -151,23 +151,20 @@ pub fn decide_delete_acls(
     image: &Image,
     filters: &[AclFilter<'_>],
 ) -> Result<Deletion, TooManyAcls> {
-    let known = &image.security_and_quotas().access_control_entries;
+    let existing = &image.security_and_quotas().access_control_entries;
     let mut removed: BTreeSet<Uuid> = BTreeSet::new();
-    let mut outcome = Vec::with_capacity(filters.len());
+    let mut results = Vec::with_capacity(filters.len());
     for filter in filters {
-        let matching = known.values().filter(|entry| filter.matches(entry));
+        let matching = existing.values().filter(|entry| filter.matches(entry));
         let matching: Vec<_> = matching.cloned().collect();
         removed.extend(matching.iter().map(|entry| entry.id));
         if removed.len() > DELETED_ACLS_MAX {
             return Err(TooManyAcls);
         }
-        outcome.push(matching);
+        results.push(matching);
     }
     let records = removed
         .into_iter()
         .map(|id| RemoveAccessControlEntryRecord { id }.into());
-    Ok((records.collect(), outcome))
+    Ok((records.collect(), results))
 }
-// RENAME all known existing
-// RENAME all why error
-// RENAME all outcome results

@@ -52,8 +52,7 @@ impl<'a> AclFilter<'a> {
         (resource_type, pattern_type): (i8, i8),
         (operation, permission): (i8, i8),
     ) -> Result<Self, UnknownFilter> {
-        // RENAME read parse_code
-        fn read<T>(
+        fn parse_code<T>(
             number: i8,
             from: fn(i8) -> Option<T>,
             unknown: UnknownFilter,
@@ -71,7 +70,7 @@ impl<'a> AclFilter<'a> {
                 .ok_or(UnknownFilter::Pattern)?,
         };
         Ok(Self {
-            resource_type: read(
+            resource_type: parse_code(
                 resource_type,
                 ResourceType::from_number,
                 UnknownFilter::Pattern,
@@ -80,8 +79,8 @@ impl<'a> AclFilter<'a> {
             name: None,
             principal: None,
             host: None,
-            operation: read(operation, Operation::from_number, UnknownFilter::Entry)?,
-            permission: read(permission, Permission::from_number, UnknownFilter::Entry)?,
+            operation: parse_code(operation, Operation::from_number, UnknownFilter::Entry)?,
+            permission: parse_code(permission, Permission::from_number, UnknownFilter::Entry)?,
         })
     }
 
@@ -102,35 +101,36 @@ impl<'a> AclFilter<'a> {
 
     #[must_use]
     pub fn matches(&self, entry: &AccessControlEntryRecord) -> bool {
-        // RENAME same matches_field
-        fn same<T: PartialEq + ?Sized>(wanted: Option<&T>, is: &T) -> bool {
-            wanted.is_none_or(|wanted| wanted == is)
+        fn matches_field<T: PartialEq + ?Sized>(expected: Option<&T>, actual: &T) -> bool {
+            expected.is_none_or(|expected| expected == actual)
         }
-        same(
+        matches_field(
             self.resource_type.map(ResourceType::number).as_ref(),
             &entry.resource_type,
         ) && self.matches_pattern(entry)
-            && same(self.principal, &*entry.principal)
-            && same(self.host, &*entry.host)
-            && same(
+            && matches_field(self.principal, &*entry.principal)
+            && matches_field(self.host, &*entry.host)
+            && matches_field(
                 self.operation.map(Operation::number).as_ref(),
                 &entry.operation,
             )
-            && same(
+            && matches_field(
                 self.permission.map(Permission::number).as_ref(),
                 &entry.permission_type,
             )
     }
 
     fn matches_pattern(&self, entry: &AccessControlEntryRecord) -> bool {
-        let own = &*entry.resource_name;
+        let entry_name = &*entry.resource_name;
         let is_prefixed = entry.pattern_type == PatternType::Prefixed.number();
         match (self.pattern_type, self.name) {
-            (PatternFilter::Exactly(wanted), _) if wanted.number() != entry.pattern_type => false,
+            (PatternFilter::Exactly(expected), _) if expected.number() != entry.pattern_type => {
+                false
+            }
             (_, None) => true,
-            (PatternFilter::Match, Some(name)) if is_prefixed => name.starts_with(own),
-            (PatternFilter::Match, Some(name)) => name == own || own == "*",
-            (_, Some(name)) => name == own,
+            (PatternFilter::Match, Some(name)) if is_prefixed => name.starts_with(entry_name),
+            (PatternFilter::Match, Some(name)) => name == entry_name || entry_name == "*",
+            (_, Some(name)) => name == entry_name,
         }
     }
 }
@@ -161,19 +161,19 @@ mod tests {
             entry(Prefixed, "ord"),
             entry(Prefixed, "x"),
         ];
-        let passed = |pattern: i8, name: Option<&'static str>| {
+        let matching = |pattern: i8, name: Option<&'static str>| {
             let filter = AclFilter::from_numbers((ANY, pattern), (ANY, ANY)).expect("known");
             let filter = AclFilter { name, ..filter };
-            let passed = entries.iter().filter(|entry| filter.matches(entry));
-            passed
+            let matching = entries.iter().filter(|entry| filter.matches(entry));
+            matching
                 .map(|entry| entry.resource_name.to_string())
                 .collect::<Vec<_>>()
         };
-        assert_eq!(passed(ANY, None).len(), 4);
-        assert_eq!(passed(MATCH, Some("orders")), ["orders", "*", "ord"]);
-        assert_eq!(passed(ANY, Some("orders")), ["orders"]);
-        assert_eq!(passed(4, None), ["ord", "x"]);
-        assert_eq!(passed(3, Some("*")), ["*"]);
+        assert_eq!(matching(ANY, None).len(), 4);
+        assert_eq!(matching(MATCH, Some("orders")), ["orders", "*", "ord"]);
+        assert_eq!(matching(ANY, Some("orders")), ["orders"]);
+        assert_eq!(matching(4, None), ["ord", "x"]);
+        assert_eq!(matching(3, Some("*")), ["*"]);
         let other = AclFilter::from_numbers((2, ANY), (4, ANY)).expect("known");
         assert!(!other.matches(&entries[0]));
         let unknown = AclFilter::from_numbers((99, ANY), (ANY, ANY));
@@ -182,7 +182,3 @@ mod tests {
         assert_eq!(unknown, Err(UnknownFilter::Entry));
     }
 }
-// RENAME all wanted expected
-// RENAME all is actual
-// RENAME all own entry_name
-// RENAME all passed matching

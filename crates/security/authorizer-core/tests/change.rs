@@ -27,12 +27,12 @@ fn apply_records(image: &Image, records: &[Record]) -> Image {
 #[test]
 fn acl_is_created_once_and_deleted_by_filter() {
     let image = Image::empty();
-    let (records, outcome) = decide_create_acls(&image, &[entry(1), entry(2)]);
-    assert_eq!(outcome, [Ok(()), Ok(())]);
+    let (records, results) = decide_create_acls(&image, &[entry(1), entry(2)]);
+    assert_eq!(results, [Ok(()), Ok(())]);
     assert_eq!(records, [entry(1).into()]);
     let image = apply_records(&image, &records);
-    let (records, outcome) = decide_create_acls(&image, &[entry(3)]);
-    assert!(records.is_empty() && outcome == [Ok(())]);
+    let (records, results) = decide_create_acls(&image, &[entry(3)]);
+    assert!(records.is_empty() && results == [Ok(())]);
 
     let filter = AclFilter::from_numbers((1, 1), (1, 1)).expect("known");
     let other = AclFilter {
@@ -40,8 +40,8 @@ fn acl_is_created_once_and_deleted_by_filter() {
         ..filter.clone()
     };
     let filters = [filter.clone(), other, filter];
-    let (records, outcome) = decide_delete_acls(&image, &filters).expect("few");
-    let counts: Vec<_> = outcome.iter().map(Vec::len).collect();
+    let (records, results) = decide_delete_acls(&image, &filters).expect("few");
+    let counts: Vec<_> = results.iter().map(Vec::len).collect();
     assert_eq!((counts, records.len()), (vec![1, 0, 1], 1));
     let image = apply_records(&image, &records);
     assert!(
@@ -62,46 +62,44 @@ fn invalid_acl_is_rejected_with_reason() {
         }
         .into()
     };
-    let refused = |feature_level, change: fn(&mut AccessControlEntryRecord)| {
+    let error_for = |feature_level, change: fn(&mut AccessControlEntryRecord)| {
         let image = apply_records(&Image::empty(), &[level(feature_level)]);
         let mut entry = entry(1);
         change(&mut entry);
-        let (records, outcome) = decide_create_acls(&image, &[entry]);
+        let (records, results) = decide_create_acls(&image, &[entry]);
         assert!(records.is_empty());
-        outcome[0].clone().expect_err("refused")
+        results[0].clone().expect_err("refused")
     };
     assert_eq!(
-        refused(32, |it| it.resource_type = 1),
+        error_for(32, |it| it.resource_type = 1),
         CreateAclError::ResourceType(1)
     );
     assert_eq!(
-        refused(32, |it| it.pattern_type = 2),
+        error_for(32, |it| it.pattern_type = 2),
         CreateAclError::PatternType(2)
     );
     assert_eq!(
-        refused(32, |it| it.operation = 1),
+        error_for(32, |it| it.operation = 1),
         CreateAclError::Operation(1)
     );
     assert_eq!(
-        refused(32, |it| it.permission_type = 0),
+        error_for(32, |it| it.permission_type = 0),
         CreateAclError::PermissionType(0)
     );
     assert_eq!(
-        refused(32, |it| it.resource_name = "".into()),
+        error_for(32, |it| it.resource_name = "".into()),
         CreateAclError::NoResourceName
     );
     assert_eq!(
-        refused(32, |it| it.host = "".into()),
+        error_for(32, |it| it.host = "".into()),
         CreateAclError::NoHost
     );
-    let cluster = refused(32, |it| it.resource_type = 4);
+    let cluster = error_for(32, |it| it.resource_type = 4);
     assert_eq!(cluster, CreateAclError::OtherCluster("orders".into()));
-    let principal = refused(32, |it| it.principal = "alice".into());
+    let principal = error_for(32, |it| it.principal = "alice".into());
     assert!(principal.to_string().contains("User:alice"), "{principal}");
-    let range = refused(32, |it| it.host = "10.0.0.0/33".into());
+    let range = error_for(32, |it| it.host = "10.0.0.0/33".into());
     assert!(range.to_string().contains("up to 32"), "{range}");
-    let range = refused(31, |it| it.host = "10.0.0.0/8".into());
+    let range = error_for(31, |it| it.host = "10.0.0.0/8".into());
     assert_eq!(range, CreateAclError::RangesNeedLevel(31));
 }
-// RENAME all refused error_for
-// RENAME all outcome results

@@ -18,8 +18,7 @@ fn super_users() -> BTreeSet<Principal> {
 struct Rng(u64);
 
 impl Rng {
-    // RENAME roll below
-    fn roll(&mut self, sides: usize) -> usize {
+    fn below(&mut self, sides: usize) -> usize {
         self.0 = self
             .0
             .wrapping_mul(6_364_136_223_846_793_005)
@@ -28,7 +27,7 @@ impl Rng {
     }
 
     fn pick<T: Copy>(&mut self, all: &[T]) -> T {
-        all[self.roll(all.len())]
+        all[self.below(all.len())]
     }
 }
 
@@ -37,17 +36,17 @@ const PRINCIPALS: [&str; 4] = ["User:a", "User:b", "User:*", "Group:a"];
 const HOSTS: [&str; 5] = ["*", "10.0.0.1", "10.0.0.0/8", "10.0.0.2", "::1"];
 const TYPES: [ResourceType; 2] = [ResourceType::Topic, ResourceType::Group];
 
-fn entry(dice: &mut Rng, id: u128) -> AccessControlEntryRecord {
+fn entry(rng: &mut Rng, id: u128) -> AccessControlEntryRecord {
     AccessControlEntryRecord {
         id: Uuid(id.to_be_bytes()),
-        resource_type: dice.pick(&TYPES).number(),
-        resource_name: dice.pick(&NAMES).into(),
-        pattern_type: dice.pick(PatternType::ALL).number(),
-        principal: dice.pick(&PRINCIPALS).into(),
-        host: dice.pick(&HOSTS).into(),
-        operation: dice.pick(&Operation::ALL[..9]).number(),
+        resource_type: rng.pick(&TYPES).number(),
+        resource_name: rng.pick(&NAMES).into(),
+        pattern_type: rng.pick(PatternType::ALL).number(),
+        principal: rng.pick(&PRINCIPALS).into(),
+        host: rng.pick(&HOSTS).into(),
+        operation: rng.pick(&Operation::ALL[..9]).number(),
         // Make DENY entries rare, so that some requests are allowed.
-        permission_type: if dice.roll(4) == 0 { 2 } else { 3 },
+        permission_type: if rng.below(4) == 0 { 2 } else { 3 },
     }
 }
 
@@ -59,31 +58,31 @@ fn is_allowed_by_model(
     resource: Resource<'_>,
     by_default: bool,
 ) -> bool {
-    let about = entries.iter().filter(|entry| {
-        let own = &*entry.resource_name;
-        let is_named = match entry.pattern_type {
-            3 => own == "*" || own == resource.name,
-            _ => resource.name.starts_with(own),
+    let applicable = entries.iter().filter(|entry| {
+        let entry_value = &*entry.resource_name;
+        let name_matches = match entry.pattern_type {
+            3 => entry_value == "*" || entry_value == resource.name,
+            _ => resource.name.starts_with(entry_value),
         };
-        is_named && entry.resource_type == resource.resource_type.number()
+        name_matches && entry.resource_type == resource.resource_type.number()
     });
-    let about: Vec<_> = about.collect();
-    if about.is_empty() {
+    let applicable: Vec<_> = applicable.collect();
+    if applicable.is_empty() {
         return by_default;
     }
-    let is_meant = |entry: &&&AccessControlEntryRecord| {
+    let matches_client = |entry: &&&AccessControlEntryRecord| {
         let host = match &*entry.host {
             "*" => true,
             "10.0.0.0/8" => client.host.starts_with("10."),
-            own => own == &*client.host,
+            entry_value => entry_value == &*client.host,
         };
         let principal = &*entry.principal;
         host && (principal == "User:*" || principal == client.principal.to_string())
     };
-    let says = |permission: Permission, operations: &[Operation]| {
-        about.iter().filter(is_meant).any(|entry| {
-            let named = operations.iter().any(|it| it.number() == entry.operation);
-            entry.permission_type == permission.number() && named
+    let has_entry = |permission: Permission, operations: &[Operation]| {
+        applicable.iter().filter(matches_client).any(|entry| {
+            let has_operation = operations.iter().any(|it| it.number() == entry.operation);
+            entry.permission_type == permission.number() && has_operation
         })
     };
     let implying: &[Operation] = match operation {
@@ -96,15 +95,15 @@ fn is_allowed_by_model(
         Operation::DescribeConfigs => &[Operation::AlterConfigs],
         _ => &[],
     };
-    let own = [operation, Operation::All];
-    !says(Permission::Deny, &own)
-        && (says(Permission::Allow, &own) || says(Permission::Allow, implying))
+    let entry_value = [operation, Operation::All];
+    !has_entry(Permission::Deny, &entry_value)
+        && (has_entry(Permission::Allow, &entry_value) || has_entry(Permission::Allow, implying))
 }
 
 #[test]
 fn indexed_authorizer_agrees_with_linear_scan() {
     for seed in 0..400 {
-        let mut dice = Rng(seed);
+        let mut rng = Rng(seed);
         let mut image = Image::empty();
         let mut entries: Vec<AccessControlEntryRecord> = Vec::new();
         let mut offset = 0;
@@ -113,34 +112,34 @@ fn indexed_authorizer_agrees_with_linear_scan() {
             *image = written.expect("replayed").0;
             offset += 1;
         };
-        for id in 1..=1 + dice.roll(25) as u128 {
-            let entry = entry(&mut dice, id);
+        for id in 1..=1 + rng.below(25) as u128 {
+            let entry = entry(&mut rng, id);
             write(&mut image, entry.clone().into());
             entries.push(entry);
-            if dice.roll(4) == 0 {
-                let removed = entries.swap_remove(dice.roll(entries.len()));
+            if rng.below(4) == 0 {
+                let removed = entries.swap_remove(rng.below(entries.len()));
                 let id = removed.id;
                 write(&mut image, RemoveAccessControlEntryRecord { id }.into());
             }
         }
-        let by_default = dice.roll(2) == 0;
+        let by_default = rng.below(2) == 0;
         let super_users = super_users();
         let authorizer = Authorizer::new(&super_users, by_default);
         let access = &image.security_and_quotas().access_control;
         for _ in 0..60 {
             let client = Client {
                 principal: Arc::new(
-                    dice.pick(&["User:a", "User:c", "Group:a"])
+                    rng.pick(&["User:a", "User:c", "Group:a"])
                         .parse()
                         .expect("one"),
                 ),
-                host: dice.pick(&["10.0.0.1", "10.0.0.3", "::1"]).into(),
+                host: rng.pick(&["10.0.0.1", "10.0.0.3", "::1"]).into(),
             };
             let resource = Resource {
-                resource_type: dice.pick(&TYPES),
-                name: dice.pick(&["a", "ab", "abc", "abcd", "b", "éab", "x"]),
+                resource_type: rng.pick(&TYPES),
+                name: rng.pick(&["a", "ab", "abc", "abcd", "b", "éab", "x"]),
             };
-            let operation = dice.pick(&Operation::ALL[1..9]);
+            let operation = rng.pick(&Operation::ALL[1..9]);
             let decision = authorizer.decide(access, &client, operation, resource);
             let expected = is_allowed_by_model(&entries, &client, operation, resource, by_default);
             assert_eq!(
@@ -208,7 +207,7 @@ fn allows_any_is_true_only_if_some_topic_is_allowed_and_not_denied() {
         principal: Arc::new(Principal::user("a")),
         host: "10.0.0.1".into(),
     };
-    let may = |records: &[Record]| {
+    let allows_any = |records: &[Record]| {
         let (image, _) =
             replay(&Image::empty(), Offset(0), ControllerEpoch(1), records).expect("replayed");
         let access = &image.security_and_quotas().access_control;
@@ -220,27 +219,19 @@ fn allows_any_is_true_only_if_some_topic_is_allowed_and_not_denied() {
         )
     };
     let allowed = rule("User:a", Operation::Write, Permission::Allow, "abc");
-    assert!(may(std::slice::from_ref(&allowed)));
-    assert!(!may(&[rule(
+    assert!(allows_any(std::slice::from_ref(&allowed)));
+    assert!(!allows_any(&[rule(
         "User:a",
         Operation::Read,
         Permission::Allow,
         "abc"
     )]));
-    assert!(!may(&[
+    assert!(!allows_any(&[
         allowed.clone(),
         rule("User:*", Operation::All, Permission::Deny, "abc")
     ]));
-    assert!(may(&[
+    assert!(allows_any(&[
         allowed,
         rule("User:*", Operation::All, Permission::Deny, "ab")
     ]));
 }
-// RENAME all dice rng
-// RENAME all about applicable
-// RENAME all own entry_value
-// RENAME all is_named name_matches
-// RENAME all is_meant matches_client
-// RENAME all says has_entry
-// RENAME all named has_operation
-// RENAME all may allows_any

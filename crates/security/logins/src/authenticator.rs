@@ -27,11 +27,11 @@ pub(crate) struct AuthContext<'a> {
 
 impl AuthContext<'_> {
     /// Reports a failed authentication, unless the rate limit suppresses it.
-    pub(crate) fn report_failure(&self, mechanism: &str, refusal: &AuthenticationFailure) {
+    pub(crate) fn report_failure(&self, mechanism: &str, error: &AuthenticationFailure) {
         let failure = Failure {
             from: self.from.clone(),
             mechanism: mechanism.to_owned(),
-            refusal: refusal.clone(),
+            error: error.clone(),
         };
         self.failures.report(self.now.instant, self.source, failure);
     }
@@ -72,7 +72,7 @@ impl Authenticator {
             AuthenticationState::Authenticated { .. }
                 if api_key(&request) == Some(ApiKey::SaslHandshake) =>
             {
-                Err(self.begin(context, request))
+                Err(self.handle_handshake(context, request))
             }
             AuthenticationState::Authenticated { until, .. } if until < context.now.instant => {
                 Err(Reply::Close(
@@ -85,8 +85,7 @@ impl Authenticator {
     }
 
     /// Discards the exchange of a closed connection.
-    // RENAME forget remove_exchange
-    pub(crate) fn forget(&self, connection: ConnectionId) {
+    pub(crate) fn remove_exchange(&self, connection: ConnectionId) {
         self.lock().remove(&connection);
     }
 
@@ -95,18 +94,18 @@ impl Authenticator {
         context: &AuthContext<'_>,
         request: Bytes,
     ) -> Result<Bytes, Reply> {
-        let open = self.lock().remove(&context.from.id);
-        if let Some(mut open) = open {
-            let reply = open.handle_message(context, request);
+        let exchange = self.lock().remove(&context.from.id);
+        if let Some(mut exchange) = exchange {
+            let reply = exchange.handle_message(context, request);
             if matches!(reply, Reply::Now(_)) {
-                self.lock().insert(context.from.id, open);
+                self.lock().insert(context.from.id, exchange);
             }
             return Err(reply);
         }
         let listener = &context.from.listener;
         match api_key(&request) {
             Some(ApiKey::ApiVersions) => Ok(request),
-            Some(ApiKey::SaslHandshake) => Err(self.begin(context, request)),
+            Some(ApiKey::SaslHandshake) => Err(self.handle_handshake(context, request)),
             Some(other) => {
                 context.report_failure("", &AuthenticationFailure::public("it did not log in"));
                 Err(Reply::Close(format!(
@@ -121,8 +120,7 @@ impl Authenticator {
     }
 
     /// Handles SaslHandshake, in which the client selects a mechanism.
-    // RENAME begin handle_handshake
-    fn begin(&self, context: &AuthContext<'_>, request: Bytes) -> Reply {
+    fn handle_handshake(&self, context: &AuthContext<'_>, request: Bytes) -> Reply {
         let (header, reader) = match decode_request_header(request) {
             Ok(decoded) => decoded,
             Err(error) => return Reply::Close(error.to_string()),
@@ -134,12 +132,10 @@ impl Authenticator {
         let mut random = [0; 18];
         self.entropy.fill(&mut random);
         let nonce = authentication::nonce(&random);
-        let (reply, open) = SaslExchange::begin(context, settings, &header, reader, nonce);
-        if let Some(open) = open {
-            self.lock().insert(context.from.id, open);
+        let (reply, exchange) = SaslExchange::begin(context, settings, &header, reader, nonce);
+        if let Some(exchange) = exchange {
+            self.lock().insert(context.from.id, exchange);
         }
         reply
     }
 }
-// RENAME all refusal error
-// RENAME all open exchange

@@ -17,8 +17,7 @@ use crate::node_user;
 use crate::provisional::{Credential, ProvisionalLogin};
 
 /// Maximum number of entries in the SCRAM key cache.
-// RENAME KEYS_MAX CACHED_KEYS_MAX
-const KEYS_MAX: usize = 10_000;
+const CACHED_KEYS_MAX: usize = 10_000;
 
 /// A listener's credentials. PLAIN users are in the configuration. SCRAM users are in the metadata,
 /// except for the [`node_user`].
@@ -44,8 +43,7 @@ impl<'a> ListenerCredentials<'a> {
 
     /// Records which credential was used if the metadata may be stale, so that it is verified again
     /// after catching up. See [`crate::provisional`].
-    // RENAME note_use mark_provisional_if_stale
-    fn note_use(&self, credential: Credential) {
+    fn mark_provisional_if_stale(&self, credential: Credential) {
         if self.is_stale {
             let image = self.image.clone();
             let login = ProvisionalLogin { credential, image };
@@ -72,7 +70,7 @@ impl CredentialStore for ListenerCredentials<'_> {
                 hash,
             ));
         };
-        self.note_use(Credential::User(user.to_owned(), hash));
+        self.mark_provisional_if_stale(Credential::User(user.to_owned(), hash));
         Some(ScramKeys {
             salt: record.salt.to_vec(),
             stored_key: record.stored_key.to_vec(),
@@ -102,7 +100,7 @@ impl CredentialStore for ListenerCredentials<'_> {
         if expires <= self.context.now.wall || owner != Principal::user(&owner.name) {
             return None;
         }
-        self.note_use(Credential::Token(id.to_owned()));
+        self.mark_provisional_if_stale(Credential::Token(id.to_owned()));
         let password = DelegationTokenKey::new(&secret).password(id);
         Some(DelegationToken {
             keys: self.context.keys.derive_with_defaults(
@@ -123,8 +121,8 @@ impl CredentialStore for ListenerCredentials<'_> {
             .context
             .source
             .signing_keys(&tokens.keys)
-            .map_err(|why| {
-                format!("the keys of sasl.oauthbearer.jwks.endpoint.url cannot be used: {why}")
+            .map_err(|reason| {
+                format!("the keys of sasl.oauthbearer.jwks.endpoint.url cannot be used: {reason}")
             })?;
         let checked = tokens.rules.check(token, &keys, self.context.now.wall);
         if checked.is_err() && keys.lacks_key_of(token) {
@@ -174,8 +172,8 @@ impl ScramKeyCache {
         (salt, iterations): (&[u8], NonZeroU32),
     ) -> ScramKeys {
         let name = (credential, hash);
-        if let Some((known, keys)) = self.lock().get(&name)
-            && known == password
+        if let Some((cached_password, keys)) = self.lock().get(&name)
+            && cached_password == password
             && keys.salt == salt
             && keys.iterations == iterations.get()
         {
@@ -183,14 +181,11 @@ impl ScramKeyCache {
         }
         let salted = hash.salt_password(&password.0, salt, iterations);
         let keys = ScramKeys::from_salted_password(hash, &salted, salt.to_vec(), iterations.get());
-        let mut computed = self.lock();
-        if computed.len() >= KEYS_MAX {
-            computed.clear();
+        let mut entries = self.lock();
+        if entries.len() >= CACHED_KEYS_MAX {
+            entries.clear();
         }
-        computed.insert(name, (password.clone(), keys.clone()));
+        entries.insert(name, (password.clone(), keys.clone()));
         keys
     }
 }
-// RENAME all why reason
-// RENAME all known cached_password
-// RENAME all computed entries

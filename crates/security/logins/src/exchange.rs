@@ -45,14 +45,17 @@ impl SaslExchange {
             Ok(request) => request,
             Err(error) => return (close_on_decode_error(&error), None),
         };
-        let named = request.mechanism.as_str();
+        let requested = request.mechanism.as_str();
         let mut mechanisms = settings.mechanisms.iter().copied();
-        let mechanism = mechanisms.find(|known| known.name() == named);
+        let mechanism = mechanisms.find(|supported| supported.name() == requested);
         let error = match mechanism {
             Some(_) => ErrorCode::None,
             None => ErrorCode::UnsupportedSaslMechanism,
         };
-        let names = settings.mechanisms.iter().map(|known| known.name().into());
+        let names = settings
+            .mechanisms
+            .iter()
+            .map(|supported| supported.name().into());
         let response = SaslHandshakeResponse {
             error_code: error.code(),
             mechanisms: names.collect(),
@@ -63,34 +66,34 @@ impl SaslExchange {
         };
         let Some(mechanism) = mechanism else {
             let names: Vec<&str> = settings.mechanisms.iter().map(|it| it.name()).collect();
-            let why = format!(
+            let reason = format!(
                 "the client requested the mechanism {}, and the listener has {}",
-                ClientText::new(named),
+                ClientText::new(requested),
                 names.join(", ")
             );
-            context.report_failure(named, &AuthenticationFailure::public(&why));
-            return (Reply::AuthenticationFailed(frame, why), None);
+            context.report_failure(requested, &AuthenticationFailure::public(&reason));
+            return (Reply::AuthenticationFailed(frame, reason), None);
         };
-        let (principal, before) = match context.from.login {
+        let (principal, previous_login) = match context.from.login {
             AuthenticationState::Authenticated { mechanism, .. } => {
                 let principal = Arc::clone(&context.from.principal);
                 (Some(Arc::clone(&principal)), Some((principal, mechanism)))
             }
             _ => (None, None),
         };
-        let open = Self {
+        let exchange = Self {
             exchange: SaslServer::new(mechanism, nonce),
             settings,
             mechanism,
             is_wrapped: header.api_version > 0,
-            previous: before,
+            previous: previous_login,
         };
         // A re-authenticating client may send no other requests until it is done.
         let reply = match principal {
             Some(principal) => Reply::Authenticated(frame, principal, AuthenticationState::Pending),
             None => Reply::Now(frame),
         };
-        (reply, Some(open))
+        (reply, Some(exchange))
     }
 
     /// Handles the client's next message.
@@ -108,29 +111,29 @@ impl SaslExchange {
         };
         let mut response = SaslAuthenticateResponse::default();
         match self.step(context, &message) {
-            Step::Continue(answer) => {
-                response.auth_bytes = answer.into();
+            Step::Continue(bytes) => {
+                response.auth_bytes = bytes.into();
                 encode(&header, &response).map_or_else(|reply| reply, Reply::Now)
             }
-            Step::Done(answer, proven) => {
-                let valid_for = self.session_lifetime(context, &proven);
+            Step::Done(bytes, identity) => {
+                let valid_for = self.session_lifetime(context, &identity);
                 let lifetime = valid_for.unwrap_or_default().as_millis();
-                response.auth_bytes = answer.into();
+                response.auth_bytes = bytes.into();
                 response.session_lifetime_ms = i64::try_from(lifetime).unwrap_or(i64::MAX);
                 encode(&header, &response).map_or_else(
                     |reply| reply,
-                    |frame| self.complete(context, frame, proven, valid_for),
+                    |frame| self.complete(context, frame, identity, valid_for),
                 )
             }
-            Step::Failed(refusal) => {
+            Step::Failed(failure) => {
                 response.error_code = ErrorCode::SaslAuthenticationFailed.code();
-                response.error_message = Some(self.client_message(&refusal).into());
+                response.error_message = Some(self.client_message(&failure).into());
                 encode(&header, &response).map_or_else(
                     |reply| reply,
                     |frame| {
                         Reply::AuthenticationFailed(
                             frame,
-                            format!("login failed: {}", refusal.reason),
+                            format!("login failed: {}", failure.reason),
                         )
                     },
                 )
@@ -139,14 +142,14 @@ impl SaslExchange {
     }
 
     fn handle_raw_message(&mut self, context: &AuthContext<'_>, message: &[u8]) -> Reply {
-        let frame = |answer: Vec<u8>| Frame::from(Bytes::from(answer));
+        let frame = |bytes: Vec<u8>| Frame::from(Bytes::from(bytes));
         match self.step(context, message) {
-            Step::Continue(answer) => Reply::Now(frame(answer)),
-            Step::Done(answer, proven) => {
-                let valid_for = self.session_lifetime(context, &proven);
-                self.complete(context, frame(answer), proven, valid_for)
+            Step::Continue(bytes) => Reply::Now(frame(bytes)),
+            Step::Done(bytes, identity) => {
+                let valid_for = self.session_lifetime(context, &identity);
+                self.complete(context, frame(bytes), identity, valid_for)
             }
-            Step::Failed(refusal) => Reply::Close(format!("login failed: {}", refusal.reason)),
+            Step::Failed(failure) => Reply::Close(format!("login failed: {}", failure.reason)),
         }
     }
 
@@ -154,33 +157,36 @@ impl SaslExchange {
     fn step(&mut self, context: &AuthContext<'_>, message: &[u8]) -> Step {
         let is_reported = self.exchange.pending_failure().is_some();
         let step = self.evaluate(context, message);
-        let refusal = match &step {
-            Step::Failed(refusal) => Some(refusal),
+        let failure = match &step {
+            Step::Failed(failure) => Some(failure),
             Step::Continue(_) | Step::Done(..) => self.exchange.pending_failure(),
         };
-        if let Some(refusal) = refusal.filter(|_| !is_reported) {
-            context.report_failure(self.mechanism.name(), refusal);
+        if let Some(failure) = failure.filter(|_| !is_reported) {
+            context.report_failure(self.mechanism.name(), failure);
         }
         step
     }
 
     fn evaluate(&mut self, context: &AuthContext<'_>, message: &[u8]) -> Step {
-        let refuse = |reported: String| Step::Failed(AuthenticationFailure::public(&reported));
-        let (mechanism, before) = (self.mechanism.name(), &self.previous);
-        if let Some((_, earlier)) = before.as_ref().filter(|(_, it)| *it != mechanism) {
-            return refuse(format!(
+        let reject =
+            |error_message: String| Step::Failed(AuthenticationFailure::public(&error_message));
+        let (mechanism, previous_login) = (self.mechanism.name(), &self.previous);
+        if let Some((_, earlier)) = previous_login.as_ref().filter(|(_, it)| *it != mechanism) {
+            return reject(format!(
                 "SASL mechanism '{mechanism}' requested by client is not supported for \
                  re-authentication of mechanism '{earlier}'"
             ));
         }
-        let registered = ListenerCredentials::new(&self.settings, context);
-        let step = self.exchange.evaluate_response(message, &registered);
-        match (&step, before) {
-            (Step::Done(_, proven), Some((before, _))) if proven.principal != **before => {
-                let now = &proven.principal;
-                refuse(format!(
+        let credentials = ListenerCredentials::new(&self.settings, context);
+        let step = self.exchange.evaluate_response(message, &credentials);
+        match (&step, previous_login) {
+            (Step::Done(_, identity), Some((previous_login, _)))
+                if identity.principal != **previous_login =>
+            {
+                let now = &identity.principal;
+                reject(format!(
                     "Cannot change principals during re-authentication from {}.{}: {}.{}",
-                    before.kind, before.name, now.kind, now.name
+                    previous_login.kind, previous_login.name, now.kind, now.name
                 ))
             }
             _ => step,
@@ -189,15 +195,15 @@ impl SaslExchange {
 
     /// Returns the error message for the client, which is the same for an unknown user and a wrong
     /// password.
-    fn client_message(&self, refusal: &AuthenticationFailure) -> String {
-        let what = match self.previous {
+    fn client_message(&self, failure: &AuthenticationFailure) -> String {
+        let phase = match self.previous {
             Some(_) => "re-authentication",
             None => "authentication",
         };
         let mechanism = self.mechanism;
-        refusal.client_message.clone().unwrap_or_else(|| {
+        failure.client_message.clone().unwrap_or_else(|| {
             format!(
-                "Authentication failed during {what} due to invalid credentials with SASL \
+                "Authentication failed during {phase} due to invalid credentials with SASL \
                  mechanism {mechanism}"
             )
         })
@@ -208,32 +214,32 @@ impl SaslExchange {
     fn session_lifetime(
         &self,
         context: &AuthContext<'_>,
-        proven: &Authenticated,
+        identity: &Authenticated,
     ) -> Option<Duration> {
         let limit = self
             .settings
             .session_lifetimes
             .get(&self.mechanism)
             .copied();
-        let left = proven.expires.map(|until| {
-            let left = until.0.saturating_sub(context.now.wall.0);
-            Duration::from_millis(u64::try_from(left).unwrap_or(0))
+        let remaining = identity.expires.map(|until| {
+            let remaining = until.0.saturating_sub(context.now.wall.0);
+            Duration::from_millis(u64::try_from(remaining).unwrap_or(0))
         });
-        limit.into_iter().chain(left).min()
+        limit.into_iter().chain(remaining).min()
     }
 
     fn complete(
         &self,
         context: &AuthContext<'_>,
         frame: Frame,
-        proven: Authenticated,
+        identity: Authenticated,
         valid_for: Option<Duration>,
     ) -> Reply {
         context.source.on_login(LoginReport {
             from: context.from,
-            principal: &proven.principal,
+            principal: &identity.principal,
             mechanism: self.mechanism.name(),
-            token_id: proven.token_id.as_deref(),
+            token_id: identity.token_id.as_deref(),
             failure_reason: None,
             suppressed: 0,
         });
@@ -241,7 +247,7 @@ impl SaslExchange {
             mechanism: self.mechanism.name(),
             until: valid_for.map_or(Instant::NEVER, |limit| context.now.instant + limit),
         };
-        Reply::Authenticated(frame, Arc::new(proven.principal), login)
+        Reply::Authenticated(frame, Arc::new(identity.principal), login)
     }
 }
 
@@ -256,16 +262,3 @@ fn encode<M: Message>(header: &RequestHeader, response: &M) -> Result<Frame, Rep
     encode_response(api, header.api_version, header.correlation_id, response)
         .map_err(|error| Reply::Close(format!("cannot encode a SASL response: {error}")))
 }
-// RENAME all named requested
-// RENAME all known supported
-// RENAME all why reason
-// RENAME all answer bytes
-// RENAME all proven identity
-// RENAME all refusal failure
-// RENAME all refuse reject
-// RENAME all reported error_message
-// RENAME all registered credentials
-// RENAME all what phase
-// RENAME all left remaining
-// RENAME all open exchange
-// RENAME all before previous_login

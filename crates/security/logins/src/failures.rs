@@ -16,22 +16,21 @@ const REASON_BYTES_MAX: usize = 768;
 pub(crate) struct Failure {
     pub(crate) from: ConnectionInfo,
     pub(crate) mechanism: String,
-    // RENAME refusal error
-    pub(crate) refusal: AuthenticationFailure,
+    pub(crate) error: AuthenticationFailure,
 }
 
 impl Failure {
     fn report(&self, source: &dyn CredentialSource, suppressed: u64) {
-        let user = self.refusal.user.as_ref();
+        let user = self.error.user.as_ref();
         let user = user.map(|user| ClientText::new(user).to_string());
-        let named = user.as_deref().map(Principal::user);
+        let claimed = user.as_deref().map(Principal::user);
         source.on_login(LoginReport {
             from: &self.from,
-            principal: named.as_ref().unwrap_or(&self.from.principal),
+            principal: claimed.as_ref().unwrap_or(&self.from.principal),
             mechanism: &ClientText::new(&self.mechanism).to_string(),
-            token_id: user.as_deref().filter(|_| self.refusal.is_token),
+            token_id: user.as_deref().filter(|_| self.error.is_token),
             failure_reason: Some(
-                &ClientText::with_limit(&self.refusal.reason, REASON_BYTES_MAX).to_string(),
+                &ClientText::with_limit(&self.error.reason, REASON_BYTES_MAX).to_string(),
             ),
             suppressed,
         });
@@ -86,4 +85,3 @@ impl FailureReporter {
         }
     }
 }
-// RENAME all named claimed

@@ -54,15 +54,13 @@ pub enum Readiness {
     /// From the start, like a controller.
     Immediate,
     /// Once it emits [`Output::Ready`], like a broker.
-    // RENAME Announced OnReadyOutput
-    Announced,
+    OnReadyOutput,
 }
 
 /// A [`Node`] wrapper that requires authentication on SASL listeners.
 pub struct SaslGuard {
     node: Arc<dyn Node>,
-    // RENAME logins authenticator
-    logins: Authenticator,
+    authenticator: Authenticator,
     keys: ScramKeyCache,
     failures: FailureReporter,
     provisional: ProvisionalLogins,
@@ -80,7 +78,7 @@ impl SaslGuard {
         node: Arc<dyn Node>,
         entropy: Arc<dyn Entropy>,
         readiness: Readiness,
-        knows: impl CredentialSource + 'static,
+        source: impl CredentialSource + 'static,
     ) -> Self {
         let mut salt = [0; 18];
         entropy.fill(&mut salt);
@@ -88,9 +86,9 @@ impl SaslGuard {
             node,
             keys: ScramKeyCache::new(salt),
             failures: FailureReporter::default(),
-            provisional: ProvisionalLogins::new(knows.is_caught_up()),
-            logins: Authenticator::new(entropy),
-            source: Box::new(knows),
+            provisional: ProvisionalLogins::new(source.is_caught_up()),
+            authenticator: Authenticator::new(entropy),
+            source: Box::new(source),
             is_ready: AtomicBool::new(readiness == Readiness::Immediate),
             early_requests: Mutex::default(),
         }
@@ -128,7 +126,7 @@ impl SaslGuard {
                 Admission::Verify(login) => self.verify(now, from, &login)?,
             }
         }
-        self.logins.admit(&self.context(now, from), request)
+        self.authenticator.admit(&self.context(now, from), request)
     }
 
     /// Checks a provisional authentication against the current metadata. Returns a reply that
@@ -139,17 +137,17 @@ impl SaslGuard {
         from: &ConnectionInfo,
         login: &ProvisionalLogin,
     ) -> Result<(), Reply> {
-        if login.is_valid_in(&self.source.image()) {
+        if login.is_unrevoked_in(&self.source.image()) {
             self.provisional.remove(from.id);
             return Ok(());
         }
-        let why = "its credentials were changed or removed after the snapshot from which this \
+        let reason = "its credentials were changed or removed after the snapshot from which this \
                    controller started";
         if let AuthenticationState::Authenticated { mechanism, .. } = from.login {
             let context = self.context(now, from);
-            context.report_failure(mechanism, &AuthenticationFailure::public(why));
+            context.report_failure(mechanism, &AuthenticationFailure::public(reason));
         }
-        Err(Reply::Close(why.to_owned()))
+        Err(Reply::Close(reason.to_owned()))
     }
 
     /// Handles a request that was deferred until the node was ready or had caught up.
@@ -187,10 +185,10 @@ impl SaslGuard {
         &self,
         now: Now,
         out: &mut Vec<Output>,
-        enter: impl FnOnce(&dyn Node, &mut Vec<Output>) -> T,
+        call: impl FnOnce(&dyn Node, &mut Vec<Output>) -> T,
     ) -> T {
         let before = out.len();
-        let result = enter(&*self.node, out);
+        let result = call(&*self.node, out);
         let mut new = out.iter().skip(before);
         if !self.is_ready.load(Ordering::Relaxed) && new.any(|it| matches!(it, Output::Ready)) {
             let early = {
@@ -245,7 +243,7 @@ impl Node for SaslGuard {
 
     fn on(&self, now: Now, event: Event, out: &mut Vec<Output>) {
         if let Event::Disconnected(connection) = event {
-            self.logins.forget(connection);
+            self.authenticator.remove_exchange(connection);
             self.provisional.remove(connection);
             self.lock_early_requests()
                 .retain(|(from, ..)| from.id != connection);
@@ -261,6 +259,3 @@ impl Node for SaslGuard {
         self.call_node(now, out, |node, out| node.tick(now, out));
     }
 }
-// RENAME all knows source
-// RENAME all why reason
-// RENAME all enter call

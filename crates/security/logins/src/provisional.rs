@@ -36,8 +36,7 @@ impl ProvisionalLogin {
     /// Returns whether the credential has not been revoked in `current`: a user's keys are
     /// unchanged, or a token still exists and its expiration time has not been moved earlier. Does
     /// not compare the expiration time with the clock.
-    // RENAME is_valid_in is_unrevoked_in
-    pub(crate) fn is_valid_in(&self, current: &Image) -> bool {
+    pub(crate) fn is_unrevoked_in(&self, current: &Image) -> bool {
         let (old, new) = (
             self.image.security_and_quotas(),
             current.security_and_quotas(),

@@ -125,8 +125,8 @@ impl CredentialSource for FakeSource {
     }
 
     fn on_login(&self, report: LoginReport<'_>) {
-        let why = report.failure_reason.unwrap_or("let in");
-        let mut text = format!("{} {}: {why}", report.principal, report.mechanism);
+        let reason = report.failure_reason.unwrap_or("let in");
+        let mut text = format!("{} {}: {reason}", report.principal, report.mechanism);
         text.extend(report.token_id.map(|id| format!(" [token {id}]")));
         if report.suppressed > 0 {
             text.push_str(&format!(" [{} suppressed]", report.suppressed));
@@ -160,8 +160,7 @@ struct Fixture {
 #[derive(Debug, PartialEq)]
 enum Outcome {
     Response(Bytes),
-    // RENAME Refused Rejected
-    Refused(Bytes, String),
+    Rejected(Bytes, String),
     Closed(String),
 }
 
@@ -174,7 +173,7 @@ impl Fixture {
     fn with_settings(settings: &str, readiness: Readiness) -> Self {
         let properties = Properties::parse(settings).expect("properties");
         let (config, _) = BrokerConfig::from_properties(&properties, "box").expect("settings");
-        let knows = FakeSource {
+        let source = FakeSource {
             keys: KEYS,
             sasl: config.sasl["CLIENTS"].clone(),
             image: Arc::new(Mutex::new(Image::empty())),
@@ -188,8 +187,8 @@ impl Fixture {
             ..ConnectionInfo::anonymous(ConnectionId(1), "CLIENTS".into(), false, "h".into())
         };
         Self {
-            guard: SaslGuard::new(Arc::new(EchoPrincipal), entropy, readiness, knows.clone()),
-            source: knows,
+            guard: SaslGuard::new(Arc::new(EchoPrincipal), entropy, readiness, source.clone()),
+            source,
             from,
             now: Now {
                 instant: Instant(1_000_000_000),
@@ -215,8 +214,8 @@ impl Fixture {
                 (self.from.principal, self.from.login) = (principal, login);
                 Outcome::Response(bytes(frame))
             }
-            Reply::AuthenticationFailed(frame, why) => Outcome::Refused(bytes(frame), why),
-            Reply::Close(why) => Outcome::Closed(why),
+            Reply::AuthenticationFailed(frame, reason) => Outcome::Rejected(bytes(frame), reason),
+            Reply::Close(reason) => Outcome::Closed(reason),
             Reply::Later | Reply::Parked { .. } | Reply::Never | Reply::Throttled(..) => {
                 panic!("no answer")
             }
@@ -244,10 +243,10 @@ impl Fixture {
             mechanism: mechanism.into(),
         };
         let outcome = self.call(version, &request);
-        let (Outcome::Response(answer) | Outcome::Refused(answer, _)) = outcome else {
+        let (Outcome::Response(response) | Outcome::Rejected(response, _)) = outcome else {
             panic!("{outcome:?}");
         };
-        decode_response::<SaslHandshakeRequest>(version, answer)
+        decode_response::<SaslHandshakeRequest>(version, response)
             .expect("an answer")
             .1
     }
@@ -257,34 +256,34 @@ impl Fixture {
         let request = SaslAuthenticateRequest {
             auth_bytes: message.into(),
         };
-        let (answer, is_refused) = match self.call(1, &request) {
-            Outcome::Response(answer) => (answer, false),
-            Outcome::Refused(answer, _) => (answer, true),
-            Outcome::Closed(why) => return Err(why),
+        let (response, is_rejected) = match self.call(1, &request) {
+            Outcome::Response(response) => (response, false),
+            Outcome::Rejected(response, _) => (response, true),
+            Outcome::Closed(reason) => return Err(reason),
         };
-        let answer = decode_response::<SaslAuthenticateRequest>(1, answer)
+        let response = decode_response::<SaslAuthenticateRequest>(1, response)
             .expect("an answer")
             .1;
-        assert_eq!(answer.error_code != 0, is_refused);
-        match answer.error_message.clone().filter(|_| is_refused) {
+        assert_eq!(response.error_code != 0, is_rejected);
+        match response.error_message.clone().filter(|_| is_rejected) {
             Some(message) => Err(message.as_str().to_owned()),
-            None => Ok(answer),
+            None => Ok(response),
         }
     }
 
     fn log_in(&mut self, credentials: &Credentials) -> Result<SaslAuthenticateResponse, String> {
-        let answer = self.handshake(1, credentials.mechanism.name());
-        assert_eq!(answer.error_code, 0);
-        let mut attempt = SaslClient::new(credentials, "client".to_owned());
-        let mut message = attempt.initial_response();
+        let response = self.handshake(1, credentials.mechanism.name());
+        assert_eq!(response.error_code, 0);
+        let mut client = SaslClient::new(credentials, "client".to_owned());
+        let mut message = client.initial_response();
         loop {
-            let answer = self.authenticate(message)?;
-            match attempt
-                .evaluate_challenge(&answer.auth_bytes)
-                .map_err(|failed| failed.0)?
+            let response = self.authenticate(message)?;
+            match client
+                .evaluate_challenge(&response.auth_bytes)
+                .map_err(|failure| failure.0)?
             {
                 Some(next) => message = next,
-                None => return Ok(answer),
+                None => return Ok(response),
             }
         }
     }
@@ -293,7 +292,7 @@ impl Fixture {
     fn principal(&mut self) -> Result<String, String> {
         match self.call(9, &MetadataRequest::default()) {
             Outcome::Response(name) => Ok(String::from_utf8(name.to_vec()).expect("text")),
-            Outcome::Closed(why) => Err(why),
+            Outcome::Closed(reason) => Err(reason),
             other => panic!("{other:?}"),
         }
     }
@@ -332,151 +331,156 @@ fn scram_user(name: &str, password: &str) -> Record {
 
 #[test]
 fn only_api_versions_and_handshake_are_allowed_before_authentication() {
-    let mut bench = Fixture::new(Readiness::Immediate);
-    let versions = bench.call(3, &ApiVersionsRequest::default());
+    let mut fixture = Fixture::new(Readiness::Immediate);
+    let versions = fixture.call(3, &ApiVersionsRequest::default());
     assert!(matches!(versions, Outcome::Response(_)), "{versions:?}");
-    let refused = bench.principal().expect_err("no login");
-    assert!(refused.contains("security.protocol"), "{refused}");
-    let why = bench
+    let rejected = fixture.principal().expect_err("no login");
+    assert!(rejected.contains("security.protocol"), "{rejected}");
+    let reason = fixture
         .authenticate(b"\0alice\0secret".to_vec())
         .expect_err("no handshake");
-    assert!(why.contains("before it logged in"), "{why}");
+    assert!(reason.contains("before it logged in"), "{reason}");
 
-    let answer = bench.handshake(1, "SCRAM-SHA-512");
+    let response = fixture.handshake(1, "SCRAM-SHA-512");
     assert_eq!(
-        answer.error_code,
+        response.error_code,
         ErrorCode::UnsupportedSaslMechanism.code()
     );
-    let names: Vec<&str> = answer.mechanisms.iter().map(|it| it.as_str()).collect();
+    let names: Vec<&str> = response.mechanisms.iter().map(|it| it.as_str()).collect();
     assert_eq!(names, ["PLAIN", "SCRAM-SHA-256", "OAUTHBEARER"]);
-    assert!(bench.principal().is_err());
-    bench.handshake(1, "PLAIN");
-    assert!(bench.principal().is_err(), "authentication is in progress");
+    assert!(fixture.principal().is_err());
+    fixture.handshake(1, "PLAIN");
+    assert!(
+        fixture.principal().is_err(),
+        "authentication is in progress"
+    );
 }
 
 #[test]
 fn correct_password_sets_connection_principal() {
-    let mut bench = Fixture::new(Readiness::Immediate);
+    let mut fixture = Fixture::new(Readiness::Immediate);
     let plain = |user, password| credentials(Mechanism::Plain, user, password);
-    let reported = bench
+    let error = fixture
         .log_in(&plain("alice", "Secret"))
         .expect_err("the wrong one");
-    assert_eq!(
-        reported,
-        "Authentication failed: Invalid username or password"
-    );
-    assert!(bench.principal().is_err());
-    let answer = bench.log_in(&plain("alice", "secret")).expect("let in");
-    assert_eq!(answer.session_lifetime_ms, 60_000);
-    assert_eq!(bench.principal(), Ok("User:alice".to_owned()));
+    assert_eq!(error, "Authentication failed: Invalid username or password");
+    assert!(fixture.principal().is_err());
+    let response = fixture.log_in(&plain("alice", "secret")).expect("let in");
+    assert_eq!(response.session_lifetime_ms, 60_000);
+    assert_eq!(fixture.principal(), Ok("User:alice".to_owned()));
 }
 
 #[test]
 fn handshake_v0_is_followed_by_raw_sasl_messages() {
-    let mut bench = Fixture::new(Readiness::Immediate);
-    bench.handshake(0, "PLAIN");
-    let answer = bench.send(Bytes::from_static(b"\0alice\0secret"));
-    assert_eq!(answer, Outcome::Response(Bytes::new()));
-    assert_eq!(bench.principal(), Ok("User:alice".to_owned()));
+    let mut fixture = Fixture::new(Readiness::Immediate);
+    fixture.handshake(0, "PLAIN");
+    let response = fixture.send(Bytes::from_static(b"\0alice\0secret"));
+    assert_eq!(response, Outcome::Response(Bytes::new()));
+    assert_eq!(fixture.principal(), Ok("User:alice".to_owned()));
 
-    let mut bench = Fixture::new(Readiness::Immediate);
-    bench.handshake(0, "PLAIN");
-    let answer = bench.send(Bytes::from_static(b"\0alice\0"));
-    assert!(matches!(answer, Outcome::Closed(_)), "{answer:?}");
+    let mut fixture = Fixture::new(Readiness::Immediate);
+    fixture.handshake(0, "PLAIN");
+    let response = fixture.send(Bytes::from_static(b"\0alice\0"));
+    assert!(matches!(response, Outcome::Closed(_)), "{response:?}");
 }
 
 #[test]
 fn deleted_scram_user_stays_connected_until_reauthentication() {
-    let mut bench = Fixture::new(Readiness::Immediate);
+    let mut fixture = Fixture::new(Readiness::Immediate);
     let carol = credentials(SCRAM, "carol", "secret");
-    let reported = bench.log_in(&carol).expect_err("unknown");
+    let error = fixture.log_in(&carol).expect_err("unknown");
     let invalid = "Authentication failed during authentication due to invalid credentials with \
                    SASL mechanism SCRAM-SHA-256";
-    assert_eq!(reported, invalid);
-    bench.apply_records(&[scram_user("carol", "secret")]);
+    assert_eq!(error, invalid);
+    fixture.apply_records(&[scram_user("carol", "secret")]);
     let wrong = credentials(SCRAM, "carol", "Secret");
-    assert_eq!(bench.log_in(&wrong).expect_err("wrong"), invalid);
-    bench.log_in(&carol).expect("let in");
-    assert_eq!(bench.principal(), Ok("User:carol".to_owned()));
+    assert_eq!(fixture.log_in(&wrong).expect_err("wrong"), invalid);
+    fixture.log_in(&carol).expect("let in");
+    assert_eq!(fixture.principal(), Ok("User:carol".to_owned()));
 
     let removed = RemoveUserScramCredentialRecord {
         name: "carol".into(),
         mechanism: 1,
     };
-    bench.apply_records(&[removed.into()]);
-    assert_eq!(bench.principal(), Ok("User:carol".to_owned()));
-    let reported = bench.log_in(&carol).expect_err("removed");
-    assert!(reported.contains("re-authentication"), "{reported}");
+    fixture.apply_records(&[removed.into()]);
+    assert_eq!(fixture.principal(), Ok("User:carol".to_owned()));
+    let error = fixture.log_in(&carol).expect_err("removed");
+    assert!(error.contains("re-authentication"), "{error}");
 }
 
 #[test]
 fn session_expires_unless_same_user_reauthenticates() {
-    let mut bench = Fixture::new(Readiness::Immediate);
+    let mut fixture = Fixture::new(Readiness::Immediate);
     let plain = |user| credentials(Mechanism::Plain, user, "secret");
-    bench.log_in(&plain("alice")).expect("let in");
-    bench.now.instant = bench.now.instant + Duration::from_secs(50);
-    bench.handshake(1, "PLAIN");
-    assert!(bench.principal().is_err(), "nothing else until it is done");
-    let mut bench = Fixture::new(Readiness::Immediate);
-    bench.log_in(&plain("alice")).expect("let in");
-    bench.now.instant = bench.now.instant + Duration::from_secs(50);
-    bench.log_in(&plain("alice")).expect("let in again");
-    bench.now.instant = bench.now.instant + Duration::from_secs(50);
-    assert_eq!(bench.principal(), Ok("User:alice".to_owned()));
-    let reported = bench
+    fixture.log_in(&plain("alice")).expect("let in");
+    fixture.now.instant = fixture.now.instant + Duration::from_secs(50);
+    fixture.handshake(1, "PLAIN");
+    assert!(
+        fixture.principal().is_err(),
+        "nothing else until it is done"
+    );
+    let mut fixture = Fixture::new(Readiness::Immediate);
+    fixture.log_in(&plain("alice")).expect("let in");
+    fixture.now.instant = fixture.now.instant + Duration::from_secs(50);
+    fixture.log_in(&plain("alice")).expect("let in again");
+    fixture.now.instant = fixture.now.instant + Duration::from_secs(50);
+    assert_eq!(fixture.principal(), Ok("User:alice".to_owned()));
+    let error = fixture
         .log_in(&plain("bob"))
         .expect_err("a different principal");
-    assert!(reported.contains("Cannot change principals"), "{reported}");
+    assert!(error.contains("Cannot change principals"), "{error}");
 
-    let mut bench = Fixture::new(Readiness::Immediate);
-    bench.log_in(&plain("alice")).expect("let in");
-    bench.apply_records(&[scram_user("alice", "secret")]);
-    let reported = bench
+    let mut fixture = Fixture::new(Readiness::Immediate);
+    fixture.log_in(&plain("alice")).expect("let in");
+    fixture.apply_records(&[scram_user("alice", "secret")]);
+    let error = fixture
         .log_in(&credentials(SCRAM, "alice", "secret"))
         .expect_err("a different mechanism");
     assert!(
-        reported.contains("not supported for re-authentication"),
-        "{reported}"
+        error.contains("not supported for re-authentication"),
+        "{error}"
     );
 
-    let mut bench = Fixture::new(Readiness::Immediate);
-    bench.log_in(&plain("alice")).expect("let in");
-    bench.now.instant = bench.now.instant + Duration::from_secs(61);
-    let why = bench.principal().expect_err("too late");
-    assert!(why.contains("expired"), "{why}");
+    let mut fixture = Fixture::new(Readiness::Immediate);
+    fixture.log_in(&plain("alice")).expect("let in");
+    fixture.now.instant = fixture.now.instant + Duration::from_secs(61);
+    let reason = fixture.principal().expect_err("too late");
+    assert!(reason.contains("expired"), "{reason}");
 }
 
 #[test]
 fn oauth_session_lasts_until_token_expires() {
-    let mut bench = Fixture::new(Readiness::Immediate);
+    let mut fixture = Fixture::new(Readiness::Immediate);
     let token = |token: &str| credentials(Mechanism::OauthBearer, "", token);
     let forged = TOKEN.replace("T9oJ", "T9oK");
-    let reported = bench.log_in(&token(&forged)).expect_err("not signed by it");
-    assert!(reported.contains("invalid_token"), "{reported}");
-    assert!(bench.principal().is_err());
-    let answer = bench.log_in(&token(TOKEN)).expect("let in");
-    assert_eq!(answer.session_lifetime_ms, 45_000);
-    assert_eq!(bench.principal(), Ok("User:alice".to_owned()));
-    bench.now.instant = bench.now.instant + Duration::from_secs(46);
-    let why = bench.principal().expect_err("too late");
-    assert!(why.contains("expired"), "{why}");
+    let error = fixture
+        .log_in(&token(&forged))
+        .expect_err("not signed by it");
+    assert!(error.contains("invalid_token"), "{error}");
+    assert!(fixture.principal().is_err());
+    let response = fixture.log_in(&token(TOKEN)).expect("let in");
+    assert_eq!(response.session_lifetime_ms, 45_000);
+    assert_eq!(fixture.principal(), Ok("User:alice".to_owned()));
+    fixture.now.instant = fixture.now.instant + Duration::from_secs(46);
+    let reason = fixture.principal().expect_err("too late");
+    assert!(reason.contains("expired"), "{reason}");
 
-    let mut bench = Fixture::new(Readiness::Immediate);
-    bench.source.keys = "{}";
+    let mut fixture = Fixture::new(Readiness::Immediate);
+    fixture.source.keys = "{}";
     let entropy = Arc::new(CountingEntropy(Mutex::new(0)));
-    bench.guard = SaslGuard::new(
+    fixture.guard = SaslGuard::new(
         Arc::new(EchoPrincipal),
         entropy,
         Readiness::Immediate,
-        bench.source.clone(),
+        fixture.source.clone(),
     );
-    assert!(bench.log_in(&token(TOKEN)).is_err(), "no keys, no logins");
+    assert!(fixture.log_in(&token(TOKEN)).is_err(), "no keys, no logins");
 }
 
 #[test]
 fn delegation_token_authenticates_as_owner_until_expiry() {
-    let mut bench = Fixture::new(Readiness::Immediate);
-    let now = bench.now.wall.0;
+    let mut fixture = Fixture::new(Readiness::Immediate);
+    let now = fixture.now.wall.0;
     let token = |owner: &str, id: &str, left_ms: i64| DelegationTokenRecord {
         owner: owner.into(),
         requester: owner.into(),
@@ -485,7 +489,7 @@ fn delegation_token_authenticates_as_owner_until_expiry() {
         expiration_timestamp: now + left_ms,
         ..DelegationTokenRecord::default()
     };
-    bench.apply_records(&[
+    fixture.apply_records(&[
         token("User:alice", "valid", 30_000).into(),
         token("User:alice", "expired", -1).into(),
         token("Group:admins", "of-a-group", 30_000).into(),
@@ -495,30 +499,34 @@ fn delegation_token_authenticates_as_owner_until_expiry() {
         is_token,
         ..credentials(SCRAM, id, &key.password(id).0)
     };
-    for refused in ["expired", "of-a-group", "unknown"] {
-        assert!(bench.log_in(&with(refused, true)).is_err(), "{refused}");
+    for rejected in ["expired", "of-a-group", "unknown"] {
+        assert!(fixture.log_in(&with(rejected, true)).is_err(), "{rejected}");
     }
-    assert!(bench.log_in(&with("valid", false)).is_err(), "no user");
-    let answer = bench.log_in(&with("valid", true)).expect("let in");
-    assert_eq!(answer.session_lifetime_ms, 30_000);
-    assert_eq!(bench.principal(), Ok("User:alice".to_owned()));
-    assert!(bench.from.principal.token_authenticated);
+    assert!(fixture.log_in(&with("valid", false)).is_err(), "no user");
+    let response = fixture.log_in(&with("valid", true)).expect("let in");
+    assert_eq!(response.session_lifetime_ms, 30_000);
+    assert_eq!(fixture.principal(), Ok("User:alice".to_owned()));
+    assert!(fixture.from.principal.token_authenticated);
     assert!(
-        !bench.from.may_request_tokens(),
+        !fixture.from.may_request_tokens(),
         "a token cannot create another token"
     );
 }
 
 #[test]
 fn every_authentication_is_reported_without_secrets() {
-    let mut bench = Fixture::new(Readiness::Immediate);
+    let mut fixture = Fixture::new(Readiness::Immediate);
     let plain = |password| credentials(Mechanism::Plain, "alice", password);
-    assert!(bench.principal().is_err());
-    bench.handshake(1, "GSSAPI");
-    assert!(bench.log_in(&plain("Secret")).is_err());
-    bench.log_in(&plain("secret")).expect("let in");
-    assert!(bench.log_in(&credentials(SCRAM, "bob", "secret")).is_err());
-    let reports = bench.source.reports.lock().expect("sound").join("\n");
+    assert!(fixture.principal().is_err());
+    fixture.handshake(1, "GSSAPI");
+    assert!(fixture.log_in(&plain("Secret")).is_err());
+    fixture.log_in(&plain("secret")).expect("let in");
+    assert!(
+        fixture
+            .log_in(&credentials(SCRAM, "bob", "secret"))
+            .is_err()
+    );
+    let reports = fixture.source.reports.lock().expect("sound").join("\n");
     let expected = "User:ANONYMOUS : it did not log in\nUser:ANONYMOUS GSSAPI: the client \
                     requested the mechanism GSSAPI, and the listener has PLAIN, SCRAM-SHA-256, \
                     OAUTHBEARER\nUser:alice PLAIN: there is no user alice, or the password is \
@@ -530,40 +538,30 @@ fn every_authentication_is_reported_without_secrets() {
 
 #[test]
 fn authentication_waits_until_broker_is_ready() {
-    let mut bench = Fixture::new(Readiness::Announced);
+    let mut fixture = Fixture::new(Readiness::OnReadyOutput);
     let request = SaslHandshakeRequest {
         mechanism: "PLAIN".into(),
     };
     let id = RequestId {
-        connection: bench.from.id,
+        connection: fixture.from.id,
         sequence: 0,
     };
     let mut out = Vec::new();
     let frame = encoded(1, &request);
-    let reply = bench
+    let reply = fixture
         .guard
-        .handle(bench.now, &bench.from, id, frame, &mut out);
+        .handle(fixture.now, &fixture.from, id, frame, &mut out);
     assert!(matches!(reply, Reply::Later));
     // The stub node reports `Ready` when it receives `Stop`.
-    bench.guard.on(bench.now, Event::Stop, &mut out);
-    let answered = out.pop().expect("an answer");
-    let Output::Reply(to, reply) = answered else {
-        panic!("{answered:?}");
+    fixture.guard.on(fixture.now, Event::Stop, &mut out);
+    let output = out.pop().expect("an answer");
+    let Output::Reply(to, reply) = output else {
+        panic!("{output:?}");
     };
     assert_eq!(to, id);
-    assert!(matches!(bench.apply_reply(reply), Outcome::Response(_)));
-    bench
+    assert!(matches!(fixture.apply_reply(reply), Outcome::Response(_)));
+    fixture
         .authenticate(b"\0alice\0secret".to_vec())
         .expect("let in");
-    assert_eq!(bench.principal(), Ok("User:alice".to_owned()));
+    assert_eq!(fixture.principal(), Ok("User:alice".to_owned()));
 }
-// RENAME all bench fixture
-// RENAME all knows source
-// RENAME all why reason
-// RENAME all answer response
-// RENAME all refused rejected
-// RENAME all reported error
-// RENAME all is_refused is_rejected
-// RENAME all answered output
-// RENAME all attempt client
-// RENAME all failed failure

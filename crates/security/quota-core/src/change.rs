@@ -72,26 +72,26 @@ pub fn decide_alter_client_quotas(
     image: &Image,
     alterations: &[QuotaAlteration],
 ) -> (Vec<Record>, AlterQuotaResults) {
-    let mut answers = AlterQuotaResults::new();
-    let mut places = BTreeMap::new();
+    let mut results = AlterQuotaResults::new();
+    let mut indexes = BTreeMap::new();
     let mut records = Vec::new();
     for alteration in alterations {
-        let place = places.entry(&alteration.entity).or_insert(answers.len());
-        if let Some((_, answer)) = answers.get_mut(*place) {
-            *answer = Err(AlterQuotaError::DuplicateEntity);
+        let index = indexes.entry(&alteration.entity).or_insert(results.len());
+        if let Some((_, result)) = results.get_mut(*index) {
+            *result = Err(AlterQuotaError::DuplicateEntity);
             continue;
         }
         let changes = alteration_records(image, alteration);
-        let answer = changes.map(|changes| records.extend(changes));
-        answers.push((alteration.entity.clone(), answer));
+        let result = changes.map(|changes| records.extend(changes));
+        results.push((alteration.entity.clone(), result));
     }
     if records.len() > QUOTA_CHANGES_MAX {
-        let refusal = AlterQuotaError::TooMany(records.len());
-        let refused = answers.into_iter();
-        let refused = refused.map(|(entity, _)| (entity, Err(refusal.clone())));
-        return (Vec::new(), refused.collect());
+        let error = AlterQuotaError::TooMany(records.len());
+        let rejected = results.into_iter();
+        let rejected = rejected.map(|(entity, _)| (entity, Err(error.clone())));
+        return (Vec::new(), rejected.collect());
     }
-    (records, answers)
+    (records, results)
 }
 
 fn alteration_records(
@@ -110,8 +110,8 @@ fn alteration_records(
         if let Some(value) = value {
             check_value(key, *value, is_for_addresses)?;
         }
-        let known = quotas.get(&(entity.clone(), key.clone()));
-        if known != value.as_ref() {
+        let current = quotas.get(&(entity.clone(), key.clone()));
+        if current != value.as_ref() {
             records.push(record(entity, key, *value));
         }
     }
@@ -172,10 +172,3 @@ fn record(entity: &QuotaEntity, key: &Arc<str>, value: Option<f64>) -> Record {
     }
     .into()
 }
-// RENAME all answers results
-// RENAME all answer result
-// RENAME all places indexes
-// RENAME all place index
-// RENAME all refusal error
-// RENAME all refused rejected
-// RENAME all known current

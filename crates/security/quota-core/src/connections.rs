@@ -43,23 +43,30 @@ impl ConnectionQuota {
 
     /// Records a new connection, and returns how long the listener must wait before accepting it.
     /// The delay is at most one window.
-    pub fn delay(&mut self, listener: &str, is_for_brokers: bool, now: Instant) -> Duration {
-        self.count(listener, is_for_brokers, 1.0, now);
+    pub fn delay(&mut self, listener: &str, is_inter_broker: bool, now: Instant) -> Duration {
+        self.record_connections(listener, is_inter_broker, 1.0, now);
         let windows = self.windows;
-        let of_all = self.limits.all.filter(|_| !is_for_brokers);
-        let of_all = of_all.map(|limit| self.all.throttle_time(windows, limit, now));
+        let node_delay = self.limits.all.filter(|_| !is_inter_broker);
+        let node_delay = node_delay.map(|limit| self.all.throttle_time(windows, limit, now));
         let limit = self.limits.listeners.get(listener);
-        let own = limit.and_then(|limit| {
+        let listener_delay = limit.and_then(|limit| {
             let rate = self.listeners.get_mut(listener)?;
             Some(rate.throttle_time(windows, *limit, now))
         });
-        let delay = of_all.unwrap_or_default().max(own.unwrap_or_default());
+        let delay = node_delay
+            .unwrap_or_default()
+            .max(listener_delay.unwrap_or_default());
         delay.min(windows.span)
     }
 
-    // RENAME count record_connections
-    fn count(&mut self, listener: &str, is_for_brokers: bool, value: f64, now: Instant) {
-        if !is_for_brokers && self.limits.all.is_some() {
+    fn record_connections(
+        &mut self,
+        listener: &str,
+        is_inter_broker: bool,
+        value: f64,
+        now: Instant,
+    ) {
+        if !is_inter_broker && self.limits.all.is_some() {
             self.all.record(self.windows, value, now);
         }
         if self.limits.listeners.contains_key(listener) {
@@ -73,7 +80,7 @@ impl ConnectionQuota {
     pub fn check_address(
         &mut self,
         listener: &str,
-        is_for_brokers: bool,
+        is_inter_broker: bool,
         address: IpAddr,
         now: Instant,
     ) -> Option<Duration> {
@@ -91,10 +98,7 @@ impl ConnectionQuota {
             return None;
         }
         rate.record(windows, -1.0, now);
-        self.count(listener, is_for_brokers, -1.0, now);
+        self.record_connections(listener, is_inter_broker, -1.0, now);
         Some(time.min(windows.span))
     }
 }
-// RENAME all of_all node_delay
-// RENAME all own listener_delay
-// RENAME all is_for_brokers is_inter_broker

@@ -69,11 +69,11 @@ impl QuotaFilter {
         if self.components.contains_key(kind) {
             return Err(QuotaFilterError::DuplicateEntityType(kind.to_owned()));
         }
-        let known = [USER, CLIENT_ID, IP].into_iter().find(|it| *it == kind);
-        let Some(known) = known else {
+        let entity_type = [USER, CLIENT_ID, IP].into_iter().find(|it| *it == kind);
+        let Some(entity_type) = entity_type else {
             return Err(QuotaFilterError::UnknownEntityType(kind.to_owned()));
         };
-        let wanted = match (match_type, name) {
+        let condition = match (match_type, name) {
             (0, Some(name)) => EntityMatch::Name(name.to_owned()),
             (0, None) => return Err(QuotaFilterError::NoName),
             (1 | 2, Some(_)) => return Err(QuotaFilterError::UnexpectedName),
@@ -81,7 +81,7 @@ impl QuotaFilter {
             (2, None) => EntityMatch::Any,
             (other, _) => return Err(QuotaFilterError::UnknownMatch(other)),
         };
-        self.components.insert(known, wanted);
+        self.components.insert(entity_type, condition);
         Ok(())
     }
 
@@ -98,15 +98,15 @@ impl QuotaFilter {
         if self.strict && entity.len() != self.components.len() {
             return false;
         }
-        self.components.iter().all(|(kind, wanted)| {
-            let part = entity.iter().find(|(known, _)| &**known == *kind);
-            part.is_some_and(|(_, name)| match wanted {
-                EntityMatch::Name(wanted) => name.as_deref() == Some(wanted),
+        self.components.iter().all(|(kind, condition)| {
+            let part = entity
+                .iter()
+                .find(|(entity_type, _)| &**entity_type == *kind);
+            part.is_some_and(|(_, name)| match condition {
+                EntityMatch::Name(condition) => name.as_deref() == Some(condition),
                 EntityMatch::Default => name.is_none(),
                 EntityMatch::Any => true,
             })
         })
     }
 }
-// RENAME all known entity_type
-// RENAME all wanted condition

@@ -147,7 +147,7 @@ impl AddressLimits {
         let mut limits = Self::default();
         let all = quotas.client_quotas.iter();
         let key = QuotaType::ConnectionRate.key();
-        for ((entity, _), rate) in all.filter(|((_, known), _)| &**known == key) {
+        for ((entity, _), rate) in all.filter(|((_, quota_key), _)| &**quota_key == key) {
             let [(kind, name)] = entity.as_slice() else {
                 continue;
             };
@@ -168,4 +168,3 @@ impl AddressLimits {
         self.addresses.get(&address).copied().or(self.default)
     }
 }
-// RENAME all known quota_key

@@ -41,8 +41,7 @@ impl Windows {
 /// Usage within one window.
 #[derive(Clone, Copy, Debug)]
 struct Window {
-    // RENAME began started_at
-    began: Instant,
+    started_at: Instant,
     last_use: Instant,
     sum: f64,
 }
@@ -58,7 +57,7 @@ impl Rate {
     pub fn record(&mut self, windows: Windows, value: f64, now: Instant) {
         self.drop_expired(windows, now);
         let current = self.windows.back_mut();
-        match current.filter(|window| now.since(window.began) < windows.span) {
+        match current.filter(|window| now.since(window.started_at) < windows.span) {
             Some(window) => {
                 window.sum += value;
                 window.last_use = now;
@@ -69,7 +68,7 @@ impl Rate {
                     self.windows.pop_front();
                 }
                 self.windows.push_back(Window {
-                    began: now,
+                    started_at: now,
                     last_use: now,
                     sum: value,
                 });
@@ -90,20 +89,20 @@ impl Rate {
 
     fn elapsed(&self, now: Instant) -> Duration {
         let oldest = self.windows.front();
-        oldest.map_or(Duration::ZERO, |window| now.since(window.began))
+        oldest.map_or(Duration::ZERO, |window| now.since(window.started_at))
     }
 
     /// Returns whether all windows have expired.
     pub(crate) fn is_unused(&self, windows: Windows, now: Instant) -> bool {
-        let mut known = self.windows.iter();
-        known.all(|window| now.since(window.last_use) >= windows.total())
+        let mut retained = self.windows.iter();
+        retained.all(|window| now.since(window.last_use) >= windows.total())
     }
 
     /// Returns the rate for client quotas. It is averaged over at least `count - 1` windows, so a
     /// new client may use their whole budget in one burst.
     pub fn per_second(&mut self, windows: Windows, now: Instant) -> f64 {
         self.drop_expired(windows, now);
-        self.sum() / self.measured_over(windows, now).as_secs_f64()
+        self.sum() / self.measurement_period(windows, now).as_secs_f64()
     }
 
     /// Returns the rate for replication quotas. It is averaged over the time since the oldest
@@ -113,12 +112,11 @@ impl Rate {
         self.sum() / self.elapsed(now).max(windows.span).as_secs_f64()
     }
 
-    // RENAME measured_over measurement_period
-    fn measured_over(&self, windows: Windows, now: Instant) -> Duration {
+    fn measurement_period(&self, windows: Windows, now: Instant) -> Duration {
         let elapsed = self.elapsed(now);
-        let whole = elapsed.as_nanos() / windows.span.as_nanos().max(1);
-        let whole = u32::try_from(whole).unwrap_or(u32::MAX);
-        let missing = windows.count.saturating_sub(1).saturating_sub(whole);
+        let full_windows = elapsed.as_nanos() / windows.span.as_nanos().max(1);
+        let full_windows = u32::try_from(full_windows).unwrap_or(u32::MAX);
+        let missing = windows.count.saturating_sub(1).saturating_sub(full_windows);
         let measured = elapsed.saturating_add(windows.span.saturating_mul(missing));
         measured.max(TIME_MIN)
     }
@@ -130,8 +128,8 @@ impl Rate {
         if excess <= 0.0 {
             return Duration::ZERO;
         }
-        let seconds = excess / limit * self.measured_over(windows, now).as_secs_f64();
-        milliseconds(seconds)
+        let seconds = excess / limit * self.measurement_period(windows, now).as_secs_f64();
+        round_to_milliseconds(seconds)
     }
 }
 
@@ -148,16 +146,13 @@ impl Rate {
         }
         let seconds = self.sum() / limit - self.elapsed(now).as_secs_f64();
         // Waiting longer than all windows is pointless, because all usage has expired by then.
-        milliseconds(seconds).clamp(TIME_MIN, windows.total().max(TIME_MIN))
+        round_to_milliseconds(seconds).clamp(TIME_MIN, windows.total().max(TIME_MIN))
     }
 }
 
 /// Rounds to whole milliseconds, clamped to the protocol's range of 0 to `i32::MAX`.
-// RENAME milliseconds round_to_milliseconds
-pub(crate) fn milliseconds(seconds: f64) -> Duration {
+pub(crate) fn round_to_milliseconds(seconds: f64) -> Duration {
     let longest = f64::from(i32::MAX);
     let rounded = (seconds * 1000.0).round().clamp(0.0, longest);
     Duration::from_secs_f64(rounded / 1000.0)
 }
-// RENAME all known retained
-// RENAME all whole full_windows

@@ -59,19 +59,19 @@ impl RateQuota {
         let Some(limit) = limits.find(client) else {
             return Duration::ZERO;
         };
-        if let Some(used) = self.meters.get_mut(limit.shared_by) {
-            used.limit = limit.rate;
-            used.rate.record(windows, value, now);
-            return used.rate.throttle_time(windows, limit.rate, now);
+        if let Some(meter) = self.meters.get_mut(limit.shared_by) {
+            meter.limit = limit.rate;
+            meter.rate.record(windows, value, now);
+            return meter.rate.throttle_time(windows, limit.rate, now);
         }
-        let mut used = RateMeter {
+        let mut meter = RateMeter {
             rate: Rate::default(),
             limit: limit.rate,
         };
-        used.rate.record(windows, value, now);
-        let throttle_time = used.rate.throttle_time(windows, limit.rate, now);
-        self.meters.insert(limit.shared_by, used, now, |used| {
-            used.rate.is_unused(windows, now)
+        meter.rate.record(windows, value, now);
+        let throttle_time = meter.rate.throttle_time(windows, limit.rate, now);
+        self.meters.insert(limit.shared_by, meter, now, |meter| {
+            meter.rate.is_unused(windows, now)
         });
         throttle_time
     }
@@ -79,8 +79,8 @@ impl RateQuota {
     /// Undoes recorded usage, such as for a response that is not sent.
     pub fn unrecord(&mut self, client: ClientName<'_>, value: f64, now: Instant) {
         let limit = self.limits.find(client);
-        if let Some(used) = limit.and_then(|limit| self.meters.get_mut(limit.shared_by)) {
-            used.rate.record(self.windows, -value, now);
+        if let Some(meter) = limit.and_then(|limit| self.meters.get_mut(limit.shared_by)) {
+            meter.rate.record(self.windows, -value, now);
         }
     }
 
@@ -88,8 +88,8 @@ impl RateQuota {
     /// `None` if unlimited.
     #[must_use]
     pub fn value_max(&self, client: ClientName<'_>) -> Option<f64> {
-        let whole = self.windows.count.saturating_sub(1);
-        let seconds = self.windows.span.saturating_mul(whole).as_secs_f64();
+        let full_windows = self.windows.count.saturating_sub(1);
+        let seconds = self.windows.span.saturating_mul(full_windows).as_secs_f64();
         let limit = self.limits.find(client)?;
         Some(limit.rate * seconds)
     }
@@ -97,13 +97,11 @@ impl RateQuota {
     /// Returns the usage of all metered clients, sorted by name.
     pub fn usage(&mut self, now: Instant) -> impl Iterator<Item = Usage<'_>> {
         let windows = self.windows;
-        let used = self.meters.iter_mut();
-        used.map(move |(shared_by, RateMeter { rate, limit })| Usage {
+        let meter = self.meters.iter_mut();
+        meter.map(move |(shared_by, RateMeter { rate, limit })| Usage {
             shared_by,
             rate: rate.per_second(windows, now),
             throttle_time: rate.throttle_time(windows, *limit, now),
         })
     }
 }
-// RENAME all used meter
-// RENAME all whole full_windows

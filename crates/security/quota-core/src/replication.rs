@@ -23,9 +23,9 @@ impl ThrottledReplicas {
             return Self::All;
         }
         let replicas = text.split(',').filter_map(|replica| {
-            let (partition, of) = replica.trim().split_once(':')?;
-            let is_here = of.parse() == Ok(broker.0);
-            let partition = partition.parse().ok().filter(|_| is_here)?;
+            let (partition, broker_id) = replica.trim().split_once(':')?;
+            let is_local = broker_id.parse() == Ok(broker.0);
+            let partition = partition.parse().ok().filter(|_| is_local)?;
             Some(PartitionIndex(partition))
         });
         Self::Partitions(replicas.collect())
@@ -65,8 +65,8 @@ impl ReplicationQuota {
 
     #[must_use]
     pub fn is_throttled(&self, topic: TopicId, partition: PartitionIndex) -> bool {
-        let of_topic = self.throttled.get(&topic);
-        of_topic.is_some_and(|replicas| replicas.contains(partition))
+        let topic_replicas = self.throttled.get(&topic);
+        topic_replicas.is_some_and(|replicas| replicas.contains(partition))
     }
 
     /// Records bytes transferred for a throttled replica.
@@ -81,6 +81,3 @@ impl ReplicationQuota {
             .simple_throttle_time(self.windows, self.limit, now)
     }
 }
-// RENAME all of broker_id
-// RENAME all is_here is_local
-// RENAME all of_topic topic_replicas

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use types::Instant;
 
-use crate::rate::{Windows, milliseconds};
+use crate::rate::{Windows, round_to_milliseconds};
 
 /// A token bucket that refills at a constant rate. The last withdrawal may overdraw it.
 #[derive(Clone, Copy, PartialEq, Debug)]
@@ -53,5 +53,5 @@ fn capacity(windows: Windows, rate: f64) -> f64 {
 
 /// Returns the time until a negative balance is back at zero.
 pub(crate) fn time_to_refill(tokens: f64, rate: f64) -> Duration {
-    milliseconds(-tokens / rate)
+    round_to_milliseconds(-tokens / rate)
 }

@@ -39,10 +39,10 @@ fn apply_records(image: &Image, records: &[Record]) -> Image {
 /// Returns the result of a single alteration.
 fn alter(entity: &QuotaEntity, values: &[(&str, Option<f64>)]) -> Result<(), AlterQuotaError> {
     let alteration = alteration(entity.clone(), values);
-    let (records, mut answers) = decide_alter_client_quotas(&Image::empty(), &[alteration]);
-    let (_, answer) = answers.pop().expect("an answer");
-    assert_eq!(records.is_empty(), answer.is_err());
-    answer
+    let (records, mut results) = decide_alter_client_quotas(&Image::empty(), &[alteration]);
+    let (_, result) = results.pop().expect("an answer");
+    assert_eq!(records.is_empty(), result.is_err());
+    result
 }
 
 #[test]
@@ -52,9 +52,9 @@ fn quotas_are_set_changed_and_removed() {
         ("request_percentage", Some(0.5)),
     ];
     let set = alteration(alice(), &set);
-    let (records, answers) =
+    let (records, results) =
         decide_alter_client_quotas(&Image::empty(), std::slice::from_ref(&set));
-    assert_eq!((records.len(), answers), (2, vec![(alice(), Ok(()))]));
+    assert_eq!((records.len(), results), (2, vec![(alice(), Ok(()))]));
     let image = apply_records(&Image::empty(), &records);
     assert_eq!(image.security_and_quotas().client_quotas.len(), 2);
 
@@ -69,20 +69,19 @@ fn quotas_are_set_changed_and_removed() {
     let (records, _) = decide_alter_client_quotas(&image, &[alteration(alice(), &values)]);
     assert_eq!(records.len(), 2);
     let image = apply_records(&image, &records);
-    let left: Vec<f64> = image
+    let remaining: Vec<f64> = image
         .security_and_quotas()
         .client_quotas
         .values()
         .copied()
         .collect();
-    assert_eq!(left, [2.0]);
+    assert_eq!(remaining, [2.0]);
 }
 
 #[test]
 fn invalid_values_are_rejected() {
-    // RENAME Refusal ErrorConstructor
-    type Refusal = fn(Arc<str>) -> AlterQuotaError;
-    let cases: [(&str, f64, Refusal); 9] = [
+    type ErrorConstructor = fn(Arc<str>) -> AlterQuotaError;
+    let cases: [(&str, f64, ErrorConstructor); 9] = [
         ("producer_byte_rate", f64::NAN, AlterQuotaError::NotFinite),
         (
             "request_percentage",
@@ -113,11 +112,11 @@ fn invalid_values_are_rejected() {
             AlterQuotaError::UnknownKey,
         ),
     ];
-    for (key, value, refusal) in cases {
-        let refused = Err(refusal(key.into()));
+    for (key, value, error) in cases {
+        let rejected = Err(error(key.into()));
         assert_eq!(
             alter(&alice(), &[(key, Some(value))]),
-            refused,
+            rejected,
             "{key}={value}"
         );
     }
@@ -134,7 +133,7 @@ fn invalid_values_are_rejected() {
 #[test]
 fn invalid_entities_are_rejected() {
     let (user, client, ip) = ("user", "client-id", "ip");
-    for (parts, refusal) in [
+    for (parts, error) in [
         (&[][..], AlterQuotaError::NoEntity),
         (
             &[("group", None)][..],
@@ -150,8 +149,8 @@ fn invalid_entities_are_rejected() {
             AlterQuotaError::NotAnAddress("host1".into()),
         ),
     ] {
-        let refused = alter(&entity(parts), &[("producer_byte_rate", Some(1.0))]);
-        assert_eq!(refused, Err(refusal));
+        let rejected = alter(&entity(parts), &[("producer_byte_rate", Some(1.0))]);
+        assert_eq!(rejected, Err(error));
     }
     let both = entity(&[(client, None), (user, Some("alice"))]);
     assert_eq!(alter(&both, &[("producer_byte_rate", Some(1.0))]), Ok(()));
@@ -166,8 +165,8 @@ fn duplicates_are_rejected_but_first_entity_change_applies() {
         Err(AlterQuotaError::DuplicateKey(key.into()))
     );
     let changes = [1.0, 2.0].map(|value| alteration(alice(), &[(key, Some(value))]));
-    let (records, answers) = decide_alter_client_quotas(&Image::empty(), &changes);
-    assert_eq!(answers, [(alice(), Err(AlterQuotaError::DuplicateEntity))]);
+    let (records, results) = decide_alter_client_quotas(&Image::empty(), &changes);
+    assert_eq!(results, [(alice(), Err(AlterQuotaError::DuplicateEntity))]);
     let image = apply_records(&Image::empty(), &records);
     let values: Vec<_> = image.security_and_quotas().client_quotas.values().collect();
     assert_eq!(values, [&1.0]);
@@ -181,10 +180,10 @@ fn request_with_too_many_changes_is_rejected() {
         alteration(user, &[("producer_byte_rate", Some(1.0))])
     });
     let changes: Vec<_> = changes.collect();
-    let (records, answers) = decide_alter_client_quotas(&Image::empty(), &changes);
+    let (records, results) = decide_alter_client_quotas(&Image::empty(), &changes);
     assert!(records.is_empty());
-    let refusal = Err(AlterQuotaError::TooMany(changes.len()));
-    assert!(answers.iter().all(|(_, answer)| *answer == refusal));
+    let error = Err(AlterQuotaError::TooMany(changes.len()));
+    assert!(results.iter().all(|(_, result)| *result == error));
 }
 
 #[test]
@@ -235,8 +234,3 @@ fn invalid_filters_are_rejected() {
     assert_eq!(filter.add("ip", 2, None), Ok(()));
     assert_eq!(filter.check(), Err(QuotaFilterError::AddressWithClient));
 }
-// RENAME all answers results
-// RENAME all answer result
-// RENAME all refusal error
-// RENAME all refused rejected
-// RENAME all left remaining

@@ -210,12 +210,12 @@ fn listener_quota_delays_connections_and_ip_quota_closes_them() {
     limits.addresses.default = Some(0.1);
     quota.set_limits(windows, limits);
     assert_eq!(quota.delay("PLAINTEXT", false, at(20.0)), Duration::ZERO);
-    let refusal = |quota: &mut ConnectionQuota, last| {
+    let close_delay = |quota: &mut ConnectionQuota, last| {
         quota.check_address("PLAINTEXT", false, [10, 0, 0, last].into(), at(20.0))
     };
-    assert_eq!(refusal(&mut quota, 1), None);
-    assert_eq!(refusal(&mut quota, 1), Some(Duration::from_secs(1)));
-    assert_eq!(refusal(&mut quota, 2), None);
+    assert_eq!(close_delay(&mut quota, 1), None);
+    assert_eq!(close_delay(&mut quota, 1), Some(Duration::from_secs(1)));
+    assert_eq!(close_delay(&mut quota, 2), None);
 }
 
 #[test]
@@ -243,5 +243,3 @@ fn throttled_replicas_share_one_quota_per_broker() {
     quota.record(1_000_000, at(4.0));
     assert_eq!(quota.throttle_time(at(4.0)), Duration::from_secs(11));
 }
-// RENAME all found limit
-// RENAME all refusal close_delay

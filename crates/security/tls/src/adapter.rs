@@ -100,21 +100,20 @@ fn adapt_extensions(field: &Any, is_end_entity: bool) -> der::Result<Any> {
 }
 
 /// Verifies the signature of an adapted certificate against the original content.
-// RENAME OriginalContent OriginalContentVerifier
-pub(crate) struct OriginalContent<'a> {
+pub(crate) struct OriginalContentVerifier<'a> {
     pub(crate) algorithm: &'static dyn SignatureVerificationAlgorithm,
     /// The end entity comes first, so it is never verified against the content of another
     /// certificate with the same adapted form.
     pub(crate) chain: &'a [PeerCertificate<'a>],
 }
 
-impl std::fmt::Debug for OriginalContent<'_> {
+impl std::fmt::Debug for OriginalContentVerifier<'_> {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         self.algorithm.fmt(f)
     }
 }
 
-impl SignatureVerificationAlgorithm for OriginalContent<'_> {
+impl SignatureVerificationAlgorithm for OriginalContentVerifier<'_> {
     fn verify_signature(
         &self,
         key: &[u8],

@@ -37,22 +37,21 @@ fn explain_rejection(peer: &str, error: &CertificateError) -> String {
     }
 }
 
-// RENAME cause tls_error
-fn cause(error: &io::Error) -> Option<&Error> {
+fn tls_error(error: &io::Error) -> Option<&Error> {
     error.get_ref().and_then(|cause| cause.downcast_ref())
 }
 
 /// Returns whether the peer aborted with a TLS alert, for example after rejecting a certificate.
 #[must_use]
 pub fn is_rejected_by_peer(error: &io::Error) -> bool {
-    matches!(cause(error), Some(Error::AlertReceived(_)))
+    matches!(tls_error(error), Some(Error::AlertReceived(_)))
 }
 
 /// Returns whether a server rejected a client for an invalid or missing certificate.
 #[must_use]
 pub fn is_untrusted_client(error: &io::Error) -> bool {
     matches!(
-        cause(error),
+        tls_error(error),
         Some(Error::InvalidCertificate(_) | Error::NoCertificatesPresented)
     )
 }
@@ -60,7 +59,7 @@ pub fn is_untrusted_client(error: &io::Error) -> bool {
 /// Explains a client's failed handshake, for the server's log.
 #[must_use]
 pub fn explain_client_failure(error: &io::Error) -> String {
-    let Some(cause) = cause(error) else {
+    let Some(cause) = tls_error(error) else {
         return match is_disconnect(error) {
             true => "the client ended the connection. It may not trust the certificate of this \
                      listener"
@@ -110,7 +109,7 @@ pub fn explain_client_failure(error: &io::Error) -> String {
 /// Explains a failed handshake with a server, for the client's user.
 #[must_use]
 pub fn explain_server_failure(error: &io::Error) -> String {
-    let Some(cause) = cause(error) else {
+    let Some(cause) = tls_error(error) else {
         return match is_disconnect(error) {
             true => "the server ended the connection. Its listener may not have TLS: then set \
                      security.protocol to PLAINTEXT or SASL_PLAINTEXT"

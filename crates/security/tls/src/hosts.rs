@@ -20,12 +20,12 @@ pub(crate) fn check_host(
     for name in extension.iter().flat_map(|it| &it.value.general_names) {
         match name {
             GeneralName::DNSName(name) => dns_names.push((*name).to_owned()),
-            GeneralName::IPAddress(bytes) => addresses.extend(address(bytes)),
+            GeneralName::IPAddress(bytes) => addresses.extend(format_ip_address(bytes)),
             _ => {}
         }
     }
     let common_name = certificate.subject().iter_common_name().last();
-    let common_name = common_name.and_then(|name| crate::names::text(name.attr_value()));
+    let common_name = common_name.and_then(|name| crate::names::attribute_text(name.attr_value()));
     let is_address = matches!(host, ServerName::IpAddress(_));
     let mut names = match is_address {
         true => addresses.clone(),
@@ -67,15 +67,16 @@ pub fn alternative_names(certificate: &CertificateDer<'_>) -> Vec<String> {
     names
         .map(|name| match name {
             GeneralName::DNSName(name) => format!("dns:{name}"),
-            GeneralName::IPAddress(bytes) => format!("ip:{}", address(bytes).unwrap_or_default()),
+            GeneralName::IPAddress(bytes) => {
+                format!("ip:{}", format_ip_address(bytes).unwrap_or_default())
+            }
             other => other.to_string(),
         })
         .map(|name| name.to_lowercase().escape_debug().to_string())
         .collect()
 }
 
-// RENAME address format_ip_address
-fn address(bytes: &[u8]) -> Option<String> {
+fn format_ip_address(bytes: &[u8]) -> Option<String> {
     let v4 = <[u8; 4]>::try_from(bytes).map(std::net::IpAddr::from);
     let address = v4.or_else(|_| <[u8; 16]>::try_from(bytes).map(std::net::IpAddr::from));
     Some(address.ok()?.to_string())

@@ -14,19 +14,19 @@ use crate::{Identity, algorithms, certificate};
 /// Pairs the private key with its certificate chain. The rustls constructor is not used, because it
 /// accepts only certificates that `webpki` can parse.
 pub(crate) fn resolver(identity: Identity) -> Result<Arc<SingleCertAndKey>, String> {
-    let own = identity
+    let leaf = identity
         .chain
         .first()
         .and_then(|der| certificate::parse(der));
-    let own =
-        own.ok_or("the certificate in the key store is not a well-formed X.509 certificate")?;
-    algorithms::check_key(&own)
+    let leaf =
+        leaf.ok_or("the certificate in the key store is not a well-formed X.509 certificate")?;
+    algorithms::check_key(&leaf)
         .map_err(|problem| format!("the certificate in the key store {problem}"))?;
     let key = signing_key(&identity.key).ok_or(
         "the private key in the key store is corrupt or not supported. Use RSA with 2048, 3072 or \
          4096 bits, EC on P-256, P-384 or P-521, or Ed25519",
     )?;
-    if key.public_key().as_deref() != Some(own.public_key().raw) {
+    if key.public_key().as_deref() != Some(leaf.public_key().raw) {
         return Err(
             "the private key in the key store does not belong to its certificate. The key's own \
              certificate must come first"
@@ -39,8 +39,8 @@ pub(crate) fn resolver(identity: Identity) -> Result<Arc<SingleCertAndKey>, Stri
 fn signing_key(key: &PrivateKeyDer<'_>) -> Option<Arc<dyn SigningKey>> {
     let der = key.secret_der();
     (any_supported_type(key).ok())
-        .or_else(|| reencoded(&p256::SecretKey::from_der(der).ok()?))
-        .or_else(|| reencoded(&p384::SecretKey::from_der(der).ok()?))
+        .or_else(|| load_reencoded_key(&p256::SecretKey::from_der(der).ok()?))
+        .or_else(|| load_reencoded_key(&p384::SecretKey::from_der(der).ok()?))
         .or_else(|| {
             Some(Arc::new(P521Key(
                 p521::SecretKey::from_der(der).ok()?.into(),
@@ -50,8 +50,7 @@ fn signing_key(key: &PrivateKeyDer<'_>) -> Option<Arc<dyn SigningKey>> {
 
 /// `ring` requires the public key inside an EC private key, and Java omits it. Encoding the key
 /// again adds it.
-// RENAME reencoded load_reencoded_key
-fn reencoded(key: &impl EncodePrivateKey) -> Option<Arc<dyn SigningKey>> {
+fn load_reencoded_key(key: &impl EncodePrivateKey) -> Option<Arc<dyn SigningKey>> {
     let document = key.to_pkcs8_der().ok()?;
     any_supported_type(&PrivateKeyDer::Pkcs8(document.as_bytes().into())).ok()
 }
@@ -90,4 +89,3 @@ impl Signer for P521Key {
         SignatureScheme::ECDSA_NISTP521_SHA512
     }
 }
-// RENAME all own leaf

@@ -31,8 +31,7 @@ pub fn subject(certificate: &CertificateDer<'_>) -> Option<String> {
 
 /// Quotes, truncates and escapes a name for a message, because an unauthenticated peer may have
 /// chosen it.
-// RENAME quoted quote_name
-pub(crate) fn quoted(name: &X509Name<'_>) -> String {
+pub(crate) fn quote_name(name: &X509Name<'_>) -> String {
     let name = format!("{:.QUOTED_CHARS_MAX$}", distinguished_name(name));
     format!("\"{}\"", name.escape_debug())
 }
@@ -44,18 +43,17 @@ fn distinguished_name(name: &X509Name<'_>) -> String {
 }
 
 pub(crate) fn relative_name(name: &RelativeDistinguishedName<'_>) -> String {
-    let values: Vec<String> = name.iter().map(value).collect();
+    let values: Vec<String> = name.iter().map(format_attribute).collect();
     values.join("+")
 }
 
-// RENAME value format_attribute
-fn value(attribute: &AttributeTypeAndValue<'_>) -> String {
-    let number = attribute.attr_type().to_id_string();
-    let keyword = KEYWORDS.iter().find(|(known, _)| *known == number);
-    match (keyword, text(attribute.attr_value())) {
+fn format_attribute(attribute: &AttributeTypeAndValue<'_>) -> String {
+    let oid = attribute.attr_type().to_id_string();
+    let keyword = KEYWORDS.iter().find(|(known_oid, _)| *known_oid == oid);
+    match (keyword, attribute_text(attribute.attr_value())) {
         (Some((_, keyword)), Some(text)) => format!("{keyword}={}", escaped(&text)),
         (keyword, _) => {
-            let name = keyword.map_or(number.as_str(), |(_, keyword)| keyword);
+            let name = keyword.map_or(oid.as_str(), |(_, keyword)| keyword);
             let bytes = attribute.attr_value().to_der_vec().unwrap_or_default();
             let digits: String = bytes.iter().map(|byte| format!("{byte:02x}")).collect();
             format!("{name}=#{digits}")
@@ -64,8 +62,7 @@ fn value(attribute: &AttributeTypeAndValue<'_>) -> String {
 }
 
 /// Returns an attribute value as text, or `None` if it is not a string.
-// RENAME text attribute_text
-pub(crate) fn text(value: &Any<'_>) -> Option<String> {
+pub(crate) fn attribute_text(value: &Any<'_>) -> Option<String> {
     let is_text = value.class() == Class::Universal
         && matches!(
             value.tag(),
@@ -82,10 +79,10 @@ pub(crate) fn text(value: &Any<'_>) -> Option<String> {
 fn escaped(text: &str) -> String {
     let is_space = |character: char| character == ' ' || character == '\r';
     let inner = text.trim_matches(is_space);
-    let lead = text.len() - text.trim_start_matches(is_space).len();
+    let leading = text.len() - text.trim_start_matches(is_space).len();
     let mut escaped = String::with_capacity(text.len());
-    for (place, character) in text.char_indices() {
-        let is_outside = place < lead || place >= lead + inner.len();
+    for (index, character) in text.char_indices() {
+        let is_outside = index < leading || index >= leading + inner.len();
         if is_outside || ",=+<>#;\"\\".contains(character) {
             escaped.push('\\');
         }
@@ -131,7 +128,3 @@ qr3AFHJSrqL4FAIgUJUPrtxoIAYpDOKn0UmgvruO7+Bnnmek8elQ+Qztc0Y=
         assert_eq!(subject(&CertificateDer::from(vec![1, 2])), None);
     }
 }
-// RENAME all known known_oid
-// RENAME all place index
-// RENAME all number oid
-// RENAME all lead leading

@@ -9,7 +9,7 @@ use x509_parser::prelude::X509Certificate;
 use crate::adapter::PeerCertificate;
 use crate::algorithms;
 use crate::certificate::{is_ca, is_self_issued};
-use crate::names::quoted;
+use crate::names::quote_name;
 use crate::trust::{Role, TrustStore};
 
 /// Extensions that may be critical: key usage, alternative names, basic and name constraints, CRL
@@ -60,7 +60,7 @@ impl Rejection {
         Self::Untrusted(format!(
             "the issuer {} is not a CA, so it authenticates only itself. A CA needs \
              basicConstraints=CA:TRUE and, if it has a key usage, keyCertSign",
-            quoted(issuer.subject())
+            quote_name(issuer.subject())
         ))
     }
 
@@ -95,7 +95,7 @@ pub(crate) fn check_key(certificate: &X509Certificate<'_>) -> Result<(), Rejecti
 }
 
 fn invalid(certificate: &X509Certificate<'_>, problem: &str) -> Rejection {
-    Rejection::Invalid(format!("{} {problem}", quoted(certificate.subject())))
+    Rejection::Invalid(format!("{} {problem}", quote_name(certificate.subject())))
 }
 
 /// Translates an error of path validation into a reason that an operator can act on.
@@ -167,10 +167,10 @@ fn unsupported_extension(certificate: &X509Certificate<'_>) -> Option<Rejection>
 fn check_issuers(chain: &[PeerCertificate<'_>], trust: &TrustStore) -> Result<(), Rejection> {
     let names: Vec<String> = chain
         .iter()
-        .map(|it| quoted(it.certificate.issuer()))
+        .map(|it| quote_name(it.certificate.issuer()))
         .collect();
     let is_issuer =
-        |certificate: &X509Certificate<'_>| names.contains(&quoted(certificate.subject()));
+        |certificate: &X509Certificate<'_>| names.contains(&quote_name(certificate.subject()));
     let mut issuers: Vec<_> = trust.certificates().filter(is_issuer).collect();
     if issuers.is_empty() {
         return Err(Rejection::UnknownIssuer);

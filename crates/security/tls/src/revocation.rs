@@ -14,7 +14,7 @@ use x509_parser::prelude::{
 };
 
 use crate::certificate::{SignedData, timestamp};
-use crate::names::quoted;
+use crate::names::quote_name;
 use crate::rejection::Rejection;
 use crate::{algorithms, stores};
 
@@ -22,12 +22,11 @@ use crate::{algorithms, stores};
 #[derive(Debug)]
 pub struct RevocationLists {
     /// Keyed by the encoded name of the issuer.
-    by_issuer: HashMap<Vec<u8>, Vec<List>>,
+    by_issuer: HashMap<Vec<u8>, Vec<RevocationList>>,
 }
 
 #[derive(Debug)]
-// RENAME List RevocationList
-struct List {
+struct RevocationList {
     /// The issuer's name, for messages.
     issuer: String,
     signed: SignedData,
@@ -58,8 +57,9 @@ impl RevocationLists {
         while !rest.is_empty() {
             let (next, list) = CertificateRevocationList::from_der(rest)
                 .map_err(|_| "it is corrupt, or not a certificate revocation list in PEM or DER")?;
-            let parsed = List::new(&list)
-                .map_err(|problem| format!("the list of {} {problem}", quoted(list.issuer())))?;
+            let parsed = RevocationList::new(&list).map_err(|problem| {
+                format!("the list of {} {problem}", quote_name(list.issuer()))
+            })?;
             by_issuer
                 .entry(list.issuer().as_raw().to_vec())
                 .or_default()
@@ -84,7 +84,7 @@ impl RevocationLists {
             .collect()
     }
 
-    fn lists_for(&self, certificate: &X509Certificate<'_>) -> &[List] {
+    fn lists_for(&self, certificate: &X509Certificate<'_>) -> &[RevocationList] {
         self.by_issuer
             .get(certificate.issuer().as_raw())
             .map_or(&[], Vec::as_slice)
@@ -106,7 +106,7 @@ impl RevocationLists {
         issuer: &X509Certificate<'_>,
         now: UnixTime,
     ) -> Result<(), Rejection> {
-        let mut lists: Vec<&List> = self.lists_for(certificate).iter().collect();
+        let mut lists: Vec<&RevocationList> = self.lists_for(certificate).iter().collect();
         lists.retain(|list| list.is_signed_by(issuer.public_key().raw));
         if lists.iter().any(|list| list.contains(certificate)) {
             return Err(Rejection::Revoked);
@@ -115,7 +115,7 @@ impl RevocationLists {
         if lists.iter().any(|list| !list.has_expired(now)) {
             return Ok(());
         }
-        let issuer = quoted(issuer.subject());
+        let issuer = quote_name(issuer.subject());
         Err(Rejection::Untrusted(
             match lists.iter().filter_map(|list| list.next_update).max() {
                 Some(time) => format!(
@@ -131,7 +131,7 @@ impl RevocationLists {
     }
 }
 
-impl List {
+impl RevocationList {
     /// Converts a parsed list. The error text is a predicate, to be appended to "the list of
     /// ISSUER".
     fn new(list: &CertificateRevocationList<'_>) -> Result<Self, String> {
@@ -141,10 +141,10 @@ impl List {
             return Err(algorithms::describe_signature(&list.signature_algorithm));
         }
         let mut scope = Scope::default();
-        let of_entries = list
+        let entry_extensions = list
             .iter_revoked_certificates()
             .flat_map(|entry| entry.extensions());
-        for extension in list.extensions().iter().chain(of_entries) {
+        for extension in list.extensions().iter().chain(entry_extensions) {
             match extension.parsed_extension() {
                 ParsedExtension::IssuingDistributionPoint(point)
                     if !point.indirect_crl
@@ -161,13 +161,15 @@ impl List {
                             .collect(),
                     };
                 }
-                ParsedExtension::IssuingDistributionPoint(_) => return Err(unsupported(extension)),
-                _ if extension.critical => return Err(unsupported(extension)),
+                ParsedExtension::IssuingDistributionPoint(_) => {
+                    return Err(unsupported_extension_message(extension));
+                }
+                _ if extension.critical => return Err(unsupported_extension_message(extension)),
                 _ => {}
             }
         }
         Ok(Self {
-            issuer: quoted(list.issuer()),
+            issuer: quote_name(list.issuer()),
             signed,
             signer: OnceLock::new(),
             next_update: list.next_update(),
@@ -197,8 +199,7 @@ impl List {
     }
 }
 
-// RENAME unsupported unsupported_extension_message
-fn unsupported(extension: &x509_parser::prelude::X509Extension<'_>) -> String {
+fn unsupported_extension_message(extension: &x509_parser::prelude::X509Extension<'_>) -> String {
     format!(
         "has the unsupported extension {}. Use a complete list instead of a delta list, an \
          indirect list or one for some reasons only",
@@ -241,4 +242,3 @@ fn point_names(point: &DistributionPointName<'_>) -> Vec<String> {
         }
     }
 }
-// RENAME all of_entries entry_extensions

@@ -53,13 +53,13 @@ impl EnabledProtocols {
 
     pub(crate) fn provider(&self) -> Result<Arc<CryptoProvider>, String> {
         let mut provider = ring::default_provider();
-        let wanted = &self.cipher_suites;
-        if wanted.is_empty() {
+        let enabled = &self.cipher_suites;
+        if enabled.is_empty() {
             return Ok(Arc::new(provider));
         }
         let all: Vec<String> = provider.cipher_suites.iter().map(standard_name).collect();
-        let is_wanted = |suite: &SupportedCipherSuite| wanted.contains(&standard_name(suite));
-        provider.cipher_suites.retain(is_wanted);
+        let is_enabled = |suite: &SupportedCipherSuite| enabled.contains(&standard_name(suite));
+        provider.cipher_suites.retain(is_enabled);
         match provider.cipher_suites.is_empty() {
             false => Ok(Arc::new(provider)),
             true => Err(format!(
@@ -69,5 +69,3 @@ impl EnabledProtocols {
         }
     }
 }
-// RENAME all wanted enabled
-// RENAME all is_wanted is_enabled

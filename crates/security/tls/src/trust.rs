@@ -11,7 +11,7 @@ use webpki::{
 };
 use x509_parser::prelude::X509Certificate;
 
-use crate::adapter::{OriginalContent, PeerCertificate};
+use crate::adapter::{OriginalContentVerifier, PeerCertificate};
 use crate::certificate::{is_ca, is_issued_by, is_self_issued, parse, timestamp};
 use crate::hosts::check_host;
 use crate::rejection::{Rejection, check_key, diagnose};
@@ -119,11 +119,11 @@ impl TrustStore {
         role: Role,
         now: UnixTime,
     ) -> Result<(), Rejection> {
-        let (own, intermediates) = identity
+        let (leaf, intermediates) = identity
             .chain
             .split_first()
             .ok_or_else(Rejection::malformed)?;
-        self.verify(own, intermediates, role, now)
+        self.verify(leaf, intermediates, role, now)
     }
 
     /// Verifies the chain of a peer. The host name is not checked.
@@ -152,7 +152,7 @@ impl TrustStore {
         let leaf = &chain[0].certificate;
         if self.trusted.contains(end_entity) {
             check_validity(leaf, now)?;
-            return self.check_not_listed(leaf, &chain);
+            return self.check_not_revoked(leaf, &chain);
         }
         check_key_usage(leaf)?;
         self.validate_path(&chain, role, now)
@@ -166,7 +166,7 @@ impl TrustStore {
     ) -> Result<(), Rejection> {
         let supported = algorithms::supported().all.iter();
         let wrapped: Vec<_> = supported
-            .map(|&algorithm| OriginalContent { algorithm, chain })
+            .map(|&algorithm| OriginalContentVerifier { algorithm, chain })
             .collect();
         let algorithms: Vec<&dyn SignatureVerificationAlgorithm> =
             wrapped.iter().map(|it| it as _).collect();
@@ -228,7 +228,7 @@ impl TrustStore {
         }
         certificates.push(&anchor);
         if !is_self_issued(&anchor) {
-            self.check_not_listed(&anchor, chain)?;
+            self.check_not_revoked(&anchor, chain)?;
         }
         let Some(lists) = &self.revocation_lists else {
             return Ok(());
@@ -241,8 +241,7 @@ impl TrustStore {
     /// Checks that no revocation list revokes a trusted certificate or one of its issuers. A
     /// missing list is not an error for these certificates. The issuers are looked up in the trust
     /// store and in the presented chain.
-    // RENAME check_not_listed check_not_revoked
-    fn check_not_listed(
+    fn check_not_revoked(
         &self,
         trusted: &X509Certificate<'_>,
         chain: &[PeerCertificate<'_>],
@@ -313,4 +312,3 @@ impl ExtendedKeyUsageValidator for Role {
         }
     }
 }
-// RENAME all own leaf

@@ -15,8 +15,11 @@ const ADD_SIGNER: &str = "Add the certificate that signs it";
 
 /// Returns two pairs. In the first, the client presents `peer` to a server that trusts `trusted`.
 /// In the second, the roles are reversed.
-// RENAME pairs pairs_in_both_roles
-fn pairs(peer: &Identity, trusted: &[CertificateDer<'static>], tls_1_3: bool) -> [Pair; 2] {
+fn pairs_in_both_roles(
+    peer: &Identity,
+    trusted: &[CertificateDer<'static>],
+    tls_1_3: bool,
+) -> [Pair; 2] {
     let pair = |mut client: tls::ClientTls, server| {
         client.offered = EnabledProtocols {
             tls_1_3,
@@ -38,7 +41,7 @@ fn pairs(peer: &Identity, trusted: &[CertificateDer<'static>], tls_1_3: bool) ->
 
 fn assert_accepted(peer: &Identity, trusted: &[CertificateDer<'static>]) {
     for tls_1_3 in [true, false] {
-        for pair in pairs(peer, trusted, tls_1_3) {
+        for pair in pairs_in_both_roles(peer, trusted, tls_1_3) {
             let name = tls::subject(&peer.chain[0]).expect("a subject");
             assert_eq!(pair.connect("host").map(drop), Ok(()), "{name}");
         }
@@ -47,8 +50,7 @@ fn assert_accepted(peer: &Identity, trusted: &[CertificateDer<'static>]) {
 
 /// Returns why servers and clients reject a peer that presents `presented` and signs with
 /// `shared.key`, which need not match it.
-// RENAME rejections rejection_messages
-fn rejections(
+fn rejection_messages(
     presented: &[CertificateDer<'static>],
     trusted: &[CertificateDer<'static>],
 ) -> Vec<String> {
@@ -58,7 +60,7 @@ fn rejections(
     let resolver = Arc::new(SingleCertAndKey::from(key));
     let mut reasons = Vec::new();
     for tls_1_3 in [true, false] {
-        let [mut as_client, mut as_server] = pairs(&plain, trusted, tls_1_3);
+        let [mut as_client, mut as_server] = pairs_in_both_roles(&plain, trusted, tls_1_3);
         as_client.client.client_auth_cert_resolver = resolver.clone();
         as_server.server.cert_resolver = resolver.clone();
         for pair in [as_client, as_server] {
@@ -69,9 +71,13 @@ fn rejections(
 }
 
 fn assert_rejected(name: &str, trusted: &[CertificateDer<'static>], reason: &str) {
-    for why in rejections(&chain(name), trusted) {
-        assert!(why.contains(reason), "{name}: {why}");
-        assert_eq!(why.contains(ADD_SIGNER), reason == ADD_SIGNER, "{why}");
+    for message in rejection_messages(&chain(name), trusted) {
+        assert!(message.contains(reason), "{name}: {message}");
+        assert_eq!(
+            message.contains(ADD_SIGNER),
+            reason == ADD_SIGNER,
+            "{message}"
+        );
     }
 }
 
@@ -87,8 +93,8 @@ fn trusted_end_entity_authenticates_only_itself() {
     for signer in signers {
         let signed = format!("by-{signer}");
         assert_rejected(&signed, &chain(signer), "is not a CA");
-        for why in rejections(&chain(&signed)[..1], &chain(signer)) {
-            assert!(why.contains("is not a CA"), "{why}");
+        for message in rejection_messages(&chain(&signed)[..1], &chain(signer)) {
+            assert!(message.contains("is not a CA"), "{message}");
         }
     }
     let jks = tls::trusted(&file("no-constraints.jks"), None).expect("a trust store");
@@ -172,9 +178,12 @@ fn extended_key_usage_must_allow_the_role() {
         ("server-only", 0, "clientAuth"),
         ("client-only", 1, "serverAuth"),
     ] {
-        let pairs = pairs(&identity(name), &chain("root"), true);
-        let why = pairs[rejected].connect("host").expect_err(name);
-        assert!(why.contains(usage) && !why.contains(ADD_SIGNER), "{why}");
+        let pairs = pairs_in_both_roles(&identity(name), &chain("root"), true);
+        let message = pairs[rejected].connect("host").expect_err(name);
+        assert!(
+            message.contains(usage) && !message.contains(ADD_SIGNER),
+            "{message}"
+        );
         assert_eq!(pairs[1 - rejected].connect("host").map(drop), Ok(()));
     }
 }
@@ -205,8 +214,8 @@ fn openssl_trust_attributes_are_not_reported_as_corruption() {
     assert_eq!(read(&[]), Ok(chain("root")));
     // The bytes that `openssl x509 -addreject clientAuth` appends.
     let rejects_clients = [0x30, 12, 0xa0, 10, 6, 8, 0x2b, 6, 1, 5, 5, 7, 3, 2];
-    let why = read(&rejects_clients).expect_err("an error").to_string();
-    assert!(why.contains("trust attributes"), "{why}");
+    let message = read(&rejects_clients).expect_err("an error").to_string();
+    assert!(message.contains("trust attributes"), "{message}");
 }
 
 #[test]
@@ -244,10 +253,10 @@ fn every_modified_byte_invalidates_a_certificate() {
 #[test]
 fn overlong_chain_is_rejected() {
     let presented = vec![chain("plain").remove(0); 11];
-    for why in rejections(&presented, &chain("root")) {
+    for message in rejection_messages(&presented, &chain("root")) {
         assert!(
-            why.contains("11 certificates, and the limit is 10"),
-            "{why}"
+            message.contains("11 certificates, and the limit is 10"),
+            "{message}"
         );
     }
 }
@@ -268,7 +277,10 @@ fn common_name_is_used_as_host_name_if_there_are_no_dns_names() {
         let pair = Pair::new(client, server(identity(name), chain("root")));
         match pair.connect(host) {
             Ok(_) => assert!(is_accepted, "{name} for {host}"),
-            Err(why) => assert!(!is_accepted && why.contains("does not name"), "{why}"),
+            Err(message) => assert!(
+                !is_accepted && message.contains("does not name"),
+                "{message}"
+            ),
         }
     }
 }
@@ -288,9 +300,9 @@ fn unusable_own_key_is_reported_with_the_reason() {
     ] {
         let as_server = server_config(server(identity.clone(), chain("root"))).err();
         let as_client = client_config(client(identity, chain("root"))).err();
-        for why in [as_server, as_client] {
-            let why = why.expect(reason);
-            assert!(why.contains(reason), "{why}");
+        for message in [as_server, as_client] {
+            let message = message.expect(reason);
+            assert!(message.contains(reason), "{message}");
         }
     }
 }
@@ -309,9 +321,9 @@ fn unsupported_key_encryption_is_not_reported_as_corruption() {
     for key in ["shared-2des.key", "shared-traditional.key"] {
         let store = [file(key), file("plain.crt")].concat();
         let error = tls::identity(&store, None, Some("secret")).expect_err(key);
-        let why = error.to_string();
-        assert!(why.contains("openssl pkcs8 -topk8"), "{why}");
-        assert!(!matches!(error, StoreError::Corrupt(_)), "{why}");
+        let message = error.to_string();
+        assert!(message.contains("openssl pkcs8 -topk8"), "{message}");
+        assert!(!matches!(error, StoreError::Corrupt(_)), "{message}");
     }
 }
 
@@ -334,7 +346,7 @@ fn own_certificate_is_rejected_only_if_no_trust_store_would_help() {
             tls::check_own_certificate(&identity(name), chain(trusted), role, handshake::NOW);
         match (result, reason) {
             (Ok(()), None) => {}
-            (Err(why), Some(reason)) if why.contains(reason) => {}
+            (Err(message), Some(reason)) if message.contains(reason) => {}
             (result, _) => panic!("{name} as {role:?}: {result:?}"),
         }
     }
@@ -351,4 +363,3 @@ fn end_entity_is_trust_anchor_only_for_its_own_host() {
         [chain("root"), chain("ip-only")].concat()
     );
 }
-// RENAME all why message

@@ -35,7 +35,7 @@ fn assert_outcome(peer: &str, trusted: &[&str], names: &[&str], expected: Result
     ] {
         match (pair.connect("host"), expected) {
             (Ok(_), Ok(())) => {}
-            (Err(why), Err(reason)) if why.contains(reason) => {}
+            (Err(message), Err(reason)) if message.contains(reason) => {}
             (outcome, _) => panic!("{peer} with {names:?}: {outcome:?}, expected {expected:?}"),
         }
     }
@@ -95,8 +95,8 @@ fn peer_cannot_hide_a_revoked_ca_by_omitting_its_chain() {
     let mut server = server(identity("plain"), chain("issuing"));
     server.revocation_lists = Some(lists(&["root-revokes", "intermediate", "issuing"]));
     let pair = Pair::new(client(peer, chain("root")), server);
-    let why = pair.connect("host").expect_err(REVOKED);
-    assert!(why.contains(REVOKED), "{why}");
+    let message = pair.connect("host").expect_err(REVOKED);
+    assert!(message.contains(REVOKED), "{message}");
 }
 
 #[test]
@@ -163,8 +163,8 @@ fn invalid_revocation_list_file_is_rejected() {
         ),
         (contents(&["root", "root-delta"]), "delta"),
     ] {
-        let why = RevocationLists::parse(&bytes).expect_err(reason);
-        assert!(why.contains(reason), "{why}");
+        let message = RevocationLists::parse(&bytes).expect_err(reason);
+        assert!(message.contains(reason), "{message}");
     }
 }
 
@@ -188,8 +188,8 @@ fn session_resumption_does_not_bypass_a_new_configuration() {
             assert_eq!(pair.connect("host"), Ok(HandshakeKind::Full));
             assert_eq!(pair.connect("host"), Ok(HandshakeKind::Resumed));
             pair.server = next.server;
-            let why = pair.connect("host").expect_err(reason);
-            assert!(why.contains(reason), "{why}");
+            let message = pair.connect("host").expect_err(reason);
+            assert!(message.contains(reason), "{message}");
         }
     }
 }
@@ -209,4 +209,3 @@ fn sessions_are_not_resumed_while_revocation_is_checked() {
         }
     }
 }
-// RENAME all why message

@@ -10,14 +10,14 @@ use tls::{
 const PASSWORD: Option<&str> = Some("secret");
 
 fn read(name: &str) -> Vec<u8> {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/data");
-    std::fs::read(folder.join(name)).expect("a store")
+    let dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/data");
+    std::fs::read(dir.join(name)).expect("a store")
 }
 
 /// Returns the chain in every test key store: the node's certificate, then its issuer's.
 fn expected_chain() -> Vec<Vec<u8>> {
-    let found = trusted(&read("node.pem"), None).expect("certificates");
-    found.iter().map(|der| der.to_vec()).collect()
+    let loaded = trusted(&read("node.pem"), None).expect("certificates");
+    loaded.iter().map(|der| der.to_vec()).collect()
 }
 
 fn chain_of(identity: &Identity) -> Vec<Vec<u8>> {
@@ -37,10 +37,10 @@ fn all_key_store_formats_yield_same_key_and_chain() {
         ("own-key-password.jks", Some("other-secret")),
     ];
     for (name, key_password) in stores {
-        let found = identity(&read(name), PASSWORD, key_password);
-        let found = found.unwrap_or_else(|error| panic!("{name}: {error}"));
-        assert_eq!(chain_of(&found), expected_chain(), "{name}");
-        assert_eq!(found.key.secret_der(), expected.key.secret_der(), "{name}");
+        let loaded = identity(&read(name), PASSWORD, key_password);
+        let loaded = loaded.unwrap_or_else(|error| panic!("{name}: {error}"));
+        assert_eq!(chain_of(&loaded), expected_chain(), "{name}");
+        assert_eq!(loaded.key.secret_der(), expected.key.secret_der(), "{name}");
     }
     let encrypted = identity(&read("node-encrypted.pem"), None, PASSWORD).expect("an identity");
     assert_eq!(encrypted.key.secret_der(), expected.key.secret_der());
@@ -66,11 +66,11 @@ fn all_trust_store_formats_yield_same_certificate() {
 
 #[test]
 fn key_store_used_as_trust_store_trusts_only_its_leaf() {
-    let own = expected_chain().into_iter().take(1).collect::<Vec<_>>();
+    let leaf = expected_chain().into_iter().take(1).collect::<Vec<_>>();
     for name in ["openssl.p12", "java.p12", "java.jks"] {
-        let found = trusted(&read(name), PASSWORD).expect("certificates");
-        let found: Vec<_> = found.iter().map(|der| der.to_vec()).collect();
-        assert_eq!(found, own, "{name}");
+        let loaded = trusted(&read(name), PASSWORD).expect("certificates");
+        let loaded: Vec<_> = loaded.iter().map(|der| der.to_vec()).collect();
+        assert_eq!(loaded, leaf, "{name}");
     }
 }
 
@@ -78,36 +78,42 @@ fn key_store_used_as_trust_store_trusts_only_its_leaf() {
 fn pem_without_line_breaks_is_accepted() {
     let text = String::from_utf8(read("node.pem")).expect("text");
     let joined = text.replace('\n', " ");
-    let found = identity_from_pem(&joined, &joined, None).expect("an identity");
-    assert_eq!(chain_of(&found), expected_chain());
+    let loaded = identity_from_pem(&joined, &joined, None).expect("an identity");
+    assert_eq!(chain_of(&loaded), expected_chain());
 }
 
 #[test]
 fn unusable_store_reports_specific_error() {
-    let refused = |bytes: &[u8], store, key| identity(bytes, store, key).expect_err("refused");
+    let error_for = |bytes: &[u8], store, key| identity(bytes, store, key).expect_err("refused");
     for name in ["openssl.p12", "java.p12", "java-8.p12", "java.jks"] {
-        let wrong = refused(&read(name), Some("wrong"), None);
+        let wrong = error_for(&read(name), Some("wrong"), None);
         assert_eq!(wrong, StoreError::PasswordWrong, "{name}");
-        let missing = refused(&read(name), None, None);
+        let missing = error_for(&read(name), None, None);
         assert_eq!(missing, StoreError::PasswordMissing, "{name}");
     }
     let encrypted = read("node-encrypted.pem");
-    assert_eq!(refused(&encrypted, None, None), StoreError::PasswordMissing);
     assert_eq!(
-        refused(&encrypted, None, Some("wrong")),
+        error_for(&encrypted, None, None),
+        StoreError::PasswordMissing
+    );
+    assert_eq!(
+        error_for(&encrypted, None, Some("wrong")),
         StoreError::PasswordWrong
     );
-    let other_key = refused(&read("own-key-password.jks"), PASSWORD, None);
+    let other_key = error_for(&read("own-key-password.jks"), PASSWORD, None);
     assert_eq!(other_key, StoreError::PasswordWrong);
-    assert_eq!(refused(b"", None, None), StoreError::Empty);
-    assert_eq!(refused(b"node.id=1", None, None), StoreError::UnknownFormat);
-    assert_eq!(refused(&read("ca.pem"), None, None), StoreError::NoKey);
+    assert_eq!(error_for(b"", None, None), StoreError::Empty);
     assert_eq!(
-        refused(&read("java-trust.jks"), PASSWORD, None),
+        error_for(b"node.id=1", None, None),
+        StoreError::UnknownFormat
+    );
+    assert_eq!(error_for(&read("ca.pem"), None, None), StoreError::NoKey);
+    assert_eq!(
+        error_for(&read("java-trust.jks"), PASSWORD, None),
         StoreError::NoKey
     );
     assert_eq!(
-        refused(&read("java-trust.p12"), PASSWORD, None),
+        error_for(&read("java-trust.p12"), PASSWORD, None),
         StoreError::NoKey
     );
 }
@@ -116,14 +122,14 @@ fn unusable_store_reports_specific_error() {
 #[test]
 fn corrupt_stores_are_rejected_without_panic() {
     for name in ["java.jks", "java-trust.jks", "openssl.p12", "node.pem"] {
-        let whole = read(name);
-        for cut in (0..whole.len()).step_by(7) {
-            let _ = trusted(&whole[..cut], None);
-            let mut changed = whole.clone();
-            changed[cut] ^= 0x55;
+        let content = read(name);
+        for position in (0..content.len()).step_by(7) {
+            let _ = trusted(&content[..position], None);
+            let mut changed = content.clone();
+            changed[position] ^= 0x55;
             let _ = trusted(&changed, None);
         }
-        let half = &whole[..whole.len() / 2];
+        let half = &content[..content.len() / 2];
         assert!(identity(half, None, None).is_err(), "{name}");
     }
 }
@@ -137,13 +143,6 @@ fn requiring_client_certificates_needs_trust_store() {
         requires_certificate: true,
         offered: EnabledProtocols::default(),
     });
-    let why = config.expect_err("refused");
-    assert!(why.contains("none is trusted"), "{why}");
+    let message = config.expect_err("refused");
+    assert!(message.contains("none is trusted"), "{message}");
 }
-// RENAME all folder dir
-// RENAME all found loaded
-// RENAME all own leaf
-// RENAME all refused error_for
-// RENAME all whole content
-// RENAME all cut position
-// RENAME all why message

@@ -117,11 +117,13 @@ impl LeaderEpochs {
         }
         let above = self.entries.partition_point(|entry| entry.epoch <= epoch);
         let end_offset = self.entries.get(above)?.start_offset;
-        let known = above.checked_sub(1).and_then(|at| self.entries.get(at));
+        let floor_entry = above
+            .checked_sub(1)
+            .and_then(|index| self.entries.get(index));
         // If `epoch` precedes all known epochs, its records were deleted and it ends where the
         // earliest epoch starts.
         Some(EpochEnd {
-            epoch: known.map_or(epoch, |entry| entry.epoch),
+            epoch: floor_entry.map_or(epoch, |entry| entry.epoch),
             end_offset,
         })
     }
@@ -135,16 +137,17 @@ impl LeaderEpochs {
             .partition_point(|entry| entry.start_offset <= offset);
         above
             .checked_sub(1)
-            .and_then(|at| self.entries.get(at))
+            .and_then(|index| self.entries.get(index))
             .map(|entry| entry.epoch)
     }
 
     /// Returns the latest entry with an epoch below `epoch`.
     #[must_use]
     pub fn previous(&self, epoch: LeaderEpoch) -> Option<EpochStart> {
-        let at = self.entries.partition_point(|entry| entry.epoch < epoch);
-        at.checked_sub(1)
-            .and_then(|at| self.entries.get(at))
+        let index = self.entries.partition_point(|entry| entry.epoch < epoch);
+        index
+            .checked_sub(1)
+            .and_then(|index| self.entries.get(index))
             .copied()
     }
 
@@ -154,9 +157,9 @@ impl LeaderEpochs {
         let keep = self
             .entries
             .partition_point(|entry| entry.start_offset < end_offset);
-        let cut = keep < self.entries.len();
+        let is_truncated = keep < self.entries.len();
         self.entries.truncate(keep);
-        cut
+        is_truncated
     }
 
     /// Removes the epochs that end at or below `start_offset`, and moves the start of the epoch
@@ -165,14 +168,14 @@ impl LeaderEpochs {
         let above = self
             .entries
             .partition_point(|entry| entry.start_offset <= start_offset);
-        let Some(holder) = above.checked_sub(1) else {
+        let Some(containing_index) = above.checked_sub(1) else {
             return false;
         };
-        let changed = holder > 0
+        let changed = containing_index > 0
             || self
                 .earliest()
                 .is_some_and(|e| e.start_offset < start_offset);
-        self.entries.drain(..holder);
+        self.entries.drain(..containing_index);
         if let Some(first) = self.entries.first_mut() {
             first.start_offset = start_offset;
         }
@@ -197,22 +200,23 @@ impl LeaderEpochs {
     /// Parses a `leader-epoch-checkpoint` file. Fails on an unknown version, a wrong entry count,
     /// or a malformed or unterminated line.
     pub fn decode(text: &str) -> Result<Self, StateFileError> {
-        let bad = |line: usize, expected: &'static str| StateFileError::BadLine { line, expected };
+        let bad_line =
+            |line: usize, expected: &'static str| StateFileError::BadLine { line, expected };
         if !text.ends_with('\n') {
             // A crash may have truncated the last number.
-            return Err(bad(text.lines().count(), "a complete line"));
+            return Err(bad_line(text.lines().count(), "a complete line"));
         }
         let mut lines = text.lines();
         if lines.next().map(str::trim) != Some("0") {
-            return Err(bad(1, "the version 0"));
+            return Err(bad_line(1, "the version 0"));
         }
         let count = lines
             .next()
             .and_then(|line| line.trim().parse::<usize>().ok());
-        let count = count.ok_or_else(|| bad(2, "the number of entries"))?;
+        let count = count.ok_or_else(|| bad_line(2, "the number of entries"))?;
         let mut epochs = Self::new();
-        let mut found = 0;
-        for (place, line) in lines.enumerate() {
+        let mut parsed_count = 0;
+        for (index, line) in lines.enumerate() {
             let pair = line.trim().split_once(' ');
             let parsed = pair.and_then(|(epoch, start)| {
                 Some((
@@ -224,21 +228,14 @@ impl LeaderEpochs {
                 Some((epoch, start)) if epoch >= 0 && start >= 0 => {
                     epochs.assign(LeaderEpoch(epoch), Offset(start));
                 }
-                _ => return Err(bad(place + 3, "an epoch and its start offset")),
+                _ => return Err(bad_line(index + 3, "an epoch and its start offset")),
             }
-            found += 1;
+            parsed_count += 1;
         }
-        if found == count {
+        if parsed_count == count {
             Ok(epochs)
         } else {
-            Err(bad(2, "the number of entries that follow"))
+            Err(bad_line(2, "the number of entries that follow"))
         }
     }
 }
-// RENAME all known floor_entry
-// RENAME all cut is_truncated
-// RENAME all holder containing_index
-// RENAME all place index
-// RENAME all found parsed_count
-// RENAME all bad bad_line
-// RENAME all at index

@@ -229,11 +229,11 @@ impl Producers {
             };
             // While a transaction is open, every batch of its producer belongs to it.
             let newest = entry.batches.back();
-            let is_over = newest.is_some_and(|newest| newest.last_offset < log_start_offset);
-            if is_over {
+            let is_deleted = newest.is_some_and(|newest| newest.last_offset < log_start_offset);
+            if is_deleted {
                 entry.transaction_first_offset = None;
             }
-            !is_over
+            !is_deleted
         });
     }
 
@@ -279,4 +279,3 @@ impl Producers {
         self.entries.insert(producer_id, entry);
     }
 }
-// RENAME all is_over is_deleted

@@ -75,10 +75,10 @@ pub(crate) fn add_header(version: i16, body: &[u8]) -> Vec<u8> {
 /// Verifies the version and the CRC, and returns the body.
 pub(crate) fn verify_header(version: i16, bytes: &[u8]) -> Result<&[u8], StateFileError> {
     let too_short = || StateFileError::BadLength(bytes.len());
-    let (found, rest) = bytes.split_first_chunk::<2>().ok_or_else(too_short)?;
-    let found = i16::from_be_bytes(*found);
-    if found != version {
-        return Err(StateFileError::UnknownVersion(found));
+    let (stored_version, rest) = bytes.split_first_chunk::<2>().ok_or_else(too_short)?;
+    let stored_version = i16::from_be_bytes(*stored_version);
+    if stored_version != version {
+        return Err(StateFileError::UnknownVersion(stored_version));
     }
     let (stored, body) = rest.split_first_chunk::<4>().ok_or_else(too_short)?;
     let (stored, computed) = (u32::from_be_bytes(*stored), crc32c::crc32c(body));
@@ -167,4 +167,3 @@ impl Producers {
         Ok(producers)
     }
 }
-// RENAME all found stored_version

@@ -93,10 +93,10 @@ impl Verifications {
         producer_id: ProducerId,
         verification: Verification,
     ) -> Result<(), SequenceError> {
-        let known = self.pending.get(&producer_id).map(|pending| pending.guard);
+        let current_guard = self.pending.get(&producer_id).map(|pending| pending.guard);
         match verification {
             Verification::Off => Ok(()),
-            Verification::Verified(guard) if known == Some(guard) => Ok(()),
+            Verification::Verified(guard) if current_guard == Some(guard) => Ok(()),
             Verification::Verified(_) | Verification::NotRequested => {
                 Err(SequenceError::NotVerified { producer_id })
             }
@@ -113,9 +113,9 @@ impl Verifications {
             return Ok(());
         };
         let is_new = producers.has_no_batch_of(append.producer_id);
-        let begins_late =
+        let skips_sequence_zero =
             pending.policy == EpochPolicy::Bump && is_new && append.base_sequence != 0;
-        if begins_late || append.base_sequence > pending.lowest_sequence {
+        if skips_sequence_zero || append.base_sequence > pending.lowest_sequence {
             return Err(SequenceError::OutOfOrderSequence {
                 producer_id: append.producer_id,
                 base_sequence: append.base_sequence,
@@ -134,9 +134,9 @@ impl Verifications {
     /// producer's next transaction, which uses the marker's epoch.
     pub fn end_transaction(&mut self, producer_id: ProducerId, marker_epoch: ProducerEpoch) {
         let pending = self.pending.get(&producer_id);
-        let is_of_next =
+        let is_for_next_transaction =
             pending.is_some_and(|it| it.policy == EpochPolicy::Bump && it.epoch >= marker_epoch);
-        if !is_of_next {
+        if !is_for_next_transaction {
             self.end(producer_id);
         }
     }
@@ -152,6 +152,3 @@ impl Verifications {
             .retain(|_, pending| now.0.saturating_sub(pending.started_at.0) < expiration_ms);
     }
 }
-// RENAME all known current_guard
-// RENAME all begins_late skips_sequence_zero
-// RENAME all is_of_next is_for_next_transaction

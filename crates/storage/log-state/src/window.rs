@@ -46,7 +46,7 @@ impl Producers {
             let mut fields = FieldReader(batch);
             let id = ProducerId(fields.i64());
             let epoch = ProducerEpoch(fields.i16());
-            let range = BatchMetadata {
+            let metadata = BatchMetadata {
                 last_sequence: fields.i32(),
                 last_offset: Offset(fields.i64()),
                 offset_delta: fields.i32(),
@@ -54,21 +54,19 @@ impl Producers {
             };
             if let Some(entry) = self.entries.get_mut(&id)
                 && entry.epoch == epoch
-                && precedes(entry, &range)
+                && can_prepend(entry, &metadata)
             {
-                entry.batches.push_front(range);
+                entry.batches.push_front(metadata);
             }
         }
         Ok(())
     }
 }
 
-// RENAME precedes can_prepend
-fn precedes(entry: &ProducerEntry, range: &BatchMetadata) -> bool {
+fn can_prepend(entry: &ProducerEntry, metadata: &BatchMetadata) -> bool {
     entry.batches.len() < BATCHES_MAX
         && entry
             .batches
             .front()
-            .is_some_and(|first| range.last_offset < first.base_offset())
+            .is_some_and(|first| metadata.last_offset < first.base_offset())
 }
-// RENAME all range metadata

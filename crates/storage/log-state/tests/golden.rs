@@ -8,8 +8,7 @@ use types::{Offset, ProducerEpoch, ProducerId, Timestamp};
 
 const TIME: i64 = 1_700_000_000_000;
 
-// RENAME golden read_golden_file
-fn golden(name: &str) -> Vec<u8> {
+fn read_golden_file(name: &str) -> Vec<u8> {
     let path = Path::new(env!("CARGO_MANIFEST_DIR"))
         .join("tests/golden")
         .join(name);
@@ -18,7 +17,7 @@ fn golden(name: &str) -> Vec<u8> {
 
 #[test]
 fn kafka_producer_snapshot_round_trips_byte_for_byte() {
-    let bytes = golden("producers.snapshot");
+    let bytes = read_golden_file("producers.snapshot");
     let producers = Producers::decode_snapshot(&bytes).expect("valid snapshot");
     assert_eq!(producers.encode_snapshot(), bytes);
     let first = producers.get(ProducerId(1)).expect("known producer");
@@ -36,7 +35,7 @@ fn kafka_producer_snapshot_round_trips_byte_for_byte() {
 
 #[test]
 fn corrupt_snapshot_is_rejected() {
-    let good = golden("producers.snapshot");
+    let good = read_golden_file("producers.snapshot");
     for at in 0..good.len() {
         let mut bad = good.clone();
         bad[at] ^= 1;
@@ -46,36 +45,33 @@ fn corrupt_snapshot_is_rejected() {
             "truncated at {at}"
         );
     }
-    let mut twice = good.clone();
-    twice[56..64].copy_from_slice(&1_i64.to_be_bytes());
-    let crc = crc32c::crc32c(&twice[6..]);
-    twice[2..6].copy_from_slice(&crc.to_be_bytes());
-    let error = Producers::decode_snapshot(&twice);
+    let mut duplicate_id = good.clone();
+    duplicate_id[56..64].copy_from_slice(&1_i64.to_be_bytes());
+    let crc = crc32c::crc32c(&duplicate_id[6..]);
+    duplicate_id[2..6].copy_from_slice(&crc.to_be_bytes());
+    let error = Producers::decode_snapshot(&duplicate_id);
     assert_eq!(error, Err(StateFileError::ConflictingEntry(ProducerId(1))));
 }
 
 #[test]
 fn kafka_transaction_index_round_trips_byte_for_byte() {
-    let bytes = golden("aborted.txnindex");
+    let bytes = read_golden_file("aborted.txnindex");
     let (entries, rest) = bytes.as_chunks::<34>();
     assert!(rest.is_empty());
     let read: Vec<_> = entries
         .iter()
         .map(|entry| AbortedTransaction::decode(entry).expect("version 0"))
         .collect();
-    let again: Vec<u8> = read.iter().flat_map(AbortedTransaction::encode).collect();
-    assert_eq!(again, bytes);
+    let encoded: Vec<u8> = read.iter().flat_map(AbortedTransaction::encode).collect();
+    assert_eq!(encoded, bytes);
     assert_eq!(read[0].producer_id, ProducerId(1));
-    let found = |from, to| {
+    let search_range = |from, to| {
         let search = search_aborted(read.iter().copied(), Offset(from), Offset(to));
         (search.transactions.len(), search.is_complete)
     };
-    assert_eq!(found(0, 90), (0, true));
-    assert_eq!(found(0, 91), (1, true));
-    assert_eq!(found(100, 105), (2, true));
-    assert_eq!(found(102, 200), (1, false));
-    assert_eq!(found(111, 200), (0, false));
+    assert_eq!(search_range(0, 90), (0, true));
+    assert_eq!(search_range(0, 91), (1, true));
+    assert_eq!(search_range(100, 105), (2, true));
+    assert_eq!(search_range(102, 200), (1, false));
+    assert_eq!(search_range(111, 200), (0, false));
 }
-// RENAME all again encoded
-// RENAME all found search_range
-// RENAME all twice duplicate_id

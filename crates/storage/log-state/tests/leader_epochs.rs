@@ -18,18 +18,16 @@ impl Model {
 
     /// Returns the largest epoch up to `epoch` that has a record, and the offset after its last
     /// record.
-    // RENAME local known floor_epoch
-    // RENAME local upto record_count
     fn end_offset_for(&self, epoch: i32) -> Option<EpochEnd> {
         let newest = *self.records.last()?;
         if epoch > newest {
             return None;
         }
-        let known = self.records.iter().copied().filter(|&e| e <= epoch).max();
-        let upto = self.records.iter().take_while(|&&e| e <= epoch).count();
-        let end_offset = Offset(self.start + i64::try_from(upto).expect("small"));
+        let floor_epoch = self.records.iter().copied().filter(|&e| e <= epoch).max();
+        let record_count = self.records.iter().take_while(|&&e| e <= epoch).count();
+        let end_offset = Offset(self.start + i64::try_from(record_count).expect("small"));
         Some(EpochEnd {
-            epoch: LeaderEpoch(known.unwrap_or(epoch)),
+            epoch: LeaderEpoch(floor_epoch.unwrap_or(epoch)),
             end_offset,
         })
     }
@@ -144,15 +142,13 @@ fn checkpoint_uses_kafka_format() {
 
 /// A crash may leave any prefix of an unflushed file.
 #[test]
-// RENAME local whole encoded
-// RENAME local cut prefix
 fn truncated_checkpoint_is_rejected() {
     let mut epochs = LeaderEpochs::new();
     epochs.assign(LeaderEpoch(0), Offset(0));
     epochs.assign(LeaderEpoch(7), Offset(4711));
-    let whole = epochs.encode();
-    for length in 0..whole.len() {
-        let cut = &whole[..length];
-        assert!(LeaderEpochs::decode(cut).is_err(), "{cut:?}");
+    let encoded = epochs.encode();
+    for length in 0..encoded.len() {
+        let prefix = &encoded[..length];
+        assert!(LeaderEpochs::decode(prefix).is_err(), "{prefix:?}");
     }
 }

@@ -48,31 +48,34 @@ fn check(producers: &Producers, append: &ProducerAppend) -> Result<SequenceOutco
 
 /// Computes the expected result of appending `next` from the full list of batches and their base
 /// offsets. Returns the original base offset for a duplicate.
-// RENAME local mine producer_batches
-// RENAME local same retained
-// RENAME local twin is_duplicate
 fn model(
     log: &[(ProducerAppend, i64)],
     next: &ProducerAppend,
 ) -> Result<Option<i64>, &'static str> {
-    let mine: Vec<_> = log
+    let producer_batches: Vec<_> = log
         .iter()
         .filter(|(a, _)| a.producer_id == next.producer_id)
         .collect();
-    let Some((newest, _)) = mine.last() else {
+    let Some((newest, _)) = producer_batches.last() else {
         return Ok(None);
     };
-    let same = mine
+    let retained = producer_batches
         .iter()
         .rev()
         .take_while(|(a, _)| a.producer_epoch == newest.producer_epoch)
         .take(5);
-    let twin = |(a, _): &&&&(ProducerAppend, i64)| {
+    let is_duplicate = |(a, _): &&&&(ProducerAppend, i64)| {
         (a.producer_epoch, a.base_sequence, a.last_sequence)
             == (next.producer_epoch, next.base_sequence, next.last_sequence)
     };
     let expected = newest.last_sequence.checked_add(1).unwrap_or(0);
-    if let Some((_, base)) = same.clone().collect::<Vec<_>>().iter().rev().find(twin) {
+    if let Some((_, base)) = retained
+        .clone()
+        .collect::<Vec<_>>()
+        .iter()
+        .rev()
+        .find(is_duplicate)
+    {
         Ok(Some(*base))
     } else if next.producer_epoch < newest.producer_epoch {
         Err("fenced")

@@ -9,8 +9,7 @@ use types::{Offset, ProducerEpoch, ProducerId, Timestamp};
 
 const PRODUCER: ProducerId = ProducerId(7);
 
-// RENAME first first_batch
-fn first(epoch: i16, base_sequence: i32) -> FirstBatch {
+fn first_batch(epoch: i16, base_sequence: i32) -> FirstBatch {
     FirstBatch {
         producer_id: PRODUCER,
         producer_epoch: ProducerEpoch(epoch),
@@ -36,8 +35,7 @@ fn known_producer() -> Producers {
     producers
 }
 
-// RENAME end commit_marker
-fn end(epoch: i16) -> TransactionEnd {
+fn commit_marker(epoch: i16) -> TransactionEnd {
     TransactionEnd {
         producer_id: PRODUCER,
         producer_epoch: ProducerEpoch(epoch),
@@ -50,7 +48,7 @@ fn end(epoch: i16) -> TransactionEnd {
 #[test]
 fn marker_keeps_verification_of_next_transaction_valid() {
     let mut verifications = Verifications::default();
-    let next = verifications.begin(&first(1, 0), Bump, Timestamp(0));
+    let next = verifications.begin(&first_batch(1, 0), Bump, Timestamp(0));
     verifications.end_transaction(PRODUCER, ProducerEpoch(1));
     assert_eq!(
         verifications.check(PRODUCER, Verification::Verified(next)),
@@ -64,7 +62,7 @@ fn marker_keeps_verification_of_next_transaction_valid() {
     );
 
     // Without an epoch bump, the two transactions cannot be told apart.
-    let same = verifications.begin(&first(2, 0), Reuse, Timestamp(0));
+    let same = verifications.begin(&first_batch(2, 0), Reuse, Timestamp(0));
     verifications.end_transaction(PRODUCER, ProducerEpoch(2));
     assert!(
         verifications
@@ -76,9 +74,9 @@ fn marker_keeps_verification_of_next_transaction_valid() {
 #[test]
 fn stale_verification_guard_cannot_open_transaction() {
     let mut verifications = Verifications::default();
-    let late = verifications.begin(&first(0, 0), Bump, Timestamp(0));
+    let stale_guard = verifications.begin(&first_batch(0, 0), Bump, Timestamp(0));
     assert_eq!(
-        verifications.check(PRODUCER, Verification::Verified(late)),
+        verifications.check(PRODUCER, Verification::Verified(stale_guard)),
         Ok(())
     );
     verifications.end(PRODUCER);
@@ -86,12 +84,12 @@ fn stale_verification_guard_cannot_open_transaction() {
         producer_id: PRODUCER,
     });
     assert_eq!(
-        verifications.check(PRODUCER, Verification::Verified(late)),
+        verifications.check(PRODUCER, Verification::Verified(stale_guard)),
         rejected
     );
-    let next = verifications.begin(&first(1, 0), Bump, Timestamp(0));
+    let next = verifications.begin(&first_batch(1, 0), Bump, Timestamp(0));
     assert_eq!(
-        verifications.check(PRODUCER, Verification::Verified(late)),
+        verifications.check(PRODUCER, Verification::Verified(stale_guard)),
         rejected
     );
     assert_eq!(
@@ -113,8 +111,8 @@ fn stale_verification_guard_cannot_open_transaction() {
 #[test]
 fn batch_cannot_overtake_earlier_batch_under_verification() {
     let mut verifications = Verifications::default();
-    verifications.begin(&first(0, 10), Reuse, Timestamp(0));
-    verifications.begin(&first(0, 11), Reuse, Timestamp(0));
+    verifications.begin(&first_batch(0, 10), Reuse, Timestamp(0));
+    verifications.begin(&first_batch(0, 11), Reuse, Timestamp(0));
     assert!(
         verifications
             .check_sequence(&append(0, 11), &known_producer())
@@ -125,7 +123,7 @@ fn batch_cannot_overtake_earlier_batch_under_verification() {
             .check_sequence(&append(0, 10), &known_producer())
             .is_ok()
     );
-    verifications.begin(&first(1, 30), Reuse, Timestamp(0));
+    verifications.begin(&first_batch(1, 30), Reuse, Timestamp(0));
     let follows = verifications.check_sequence(&append(1, 30), &known_producer());
     assert!(follows.is_ok(), "a new epoch begins again");
 }
@@ -138,7 +136,7 @@ fn new_producer_with_epoch_bumps_must_start_at_sequence_zero() {
         (Reuse, true, true),
     ] {
         let mut verifications = Verifications::default();
-        verifications.begin(&first(0, 5), policy, Timestamp(0));
+        verifications.begin(&first_batch(0, 5), policy, Timestamp(0));
         let producers = if is_new {
             Producers::new()
         } else {
@@ -152,7 +150,7 @@ fn new_producer_with_epoch_bumps_must_start_at_sequence_zero() {
 #[test]
 fn unused_verification_expires() {
     let mut verifications = Verifications::default();
-    let guard = verifications.begin(&first(0, 0), Bump, Timestamp(100));
+    let guard = verifications.begin(&first_batch(0, 0), Bump, Timestamp(100));
     verifications.expire(Timestamp(199), 100);
     assert_eq!(
         verifications.check(PRODUCER, Verification::Verified(guard)),
@@ -172,21 +170,26 @@ fn unused_verification_expires() {
 fn retried_marker_does_not_end_next_transaction() {
     let mut producers = Producers::new();
     producers.replay(&append(0, 0), Offset(0));
-    assert!(producers.check_marker(&end(0), Bump).is_err());
+    assert!(producers.check_marker(&commit_marker(0), Bump).is_err());
     assert!(
-        producers.check_marker(&end(0), Reuse).is_ok(),
+        producers.check_marker(&commit_marker(0), Reuse).is_ok(),
         "an older producer keeps its epoch"
     );
-    assert!(producers.check_marker(&end(1), Bump).is_ok());
-    producers.replay_marker(&end(1), Offset(1));
-    assert!(producers.check_marker(&end(1), Bump).is_ok(), "again");
-    producers.replay(&append(1, 0), Offset(2));
-    assert!(producers.check_marker(&end(1), Bump).is_err(), "late");
+    assert!(producers.check_marker(&commit_marker(1), Bump).is_ok());
+    producers.replay_marker(&commit_marker(1), Offset(1));
     assert!(
-        producers.check_marker(&end(0), Reuse).is_err(),
+        producers.check_marker(&commit_marker(1), Bump).is_ok(),
+        "again"
+    );
+    producers.replay(&append(1, 0), Offset(2));
+    assert!(
+        producers.check_marker(&commit_marker(1), Bump).is_err(),
+        "late"
+    );
+    assert!(
+        producers.check_marker(&commit_marker(0), Reuse).is_err(),
         "later still"
     );
     assert!(producers.has_open_transaction(PRODUCER, ProducerEpoch(1)));
     assert!(!producers.has_open_transaction(PRODUCER, ProducerEpoch(0)));
 }
-// RENAME all late stale_guard

@@ -71,21 +71,22 @@ impl PartitionLog {
         now: Now,
     ) -> Result<AppendInfo, LogError> {
         let mut next = self.log_end;
-        let mut placed = Vec::with_capacity(batches.len());
+        let mut prepared = Vec::with_capacity(batches.len());
         for LeaderBatch { batch, validated } in batches {
             let Validated {
                 max_timestamp,
                 timestamp_type,
             } = *validated;
-            let header = batch.placed_at(next, leader_epoch, timestamp_type, max_timestamp);
+            let header =
+                batch.header_with_timestamp(next, leader_epoch, timestamp_type, max_timestamp);
             next = header.next_offset();
-            placed.push(PreparedBatch {
+            prepared.push(PreparedBatch {
                 header,
                 patched: Some(header.to_bytes()),
                 batch,
             });
         }
-        self.append(&placed, now)
+        self.append(&prepared, now)
     }
 
     /// Atomically appends batches fetched from the leader, without modifying them. A batch may
@@ -136,7 +137,7 @@ impl PartitionLog {
         if has_gap {
             self.mark_compacted()?;
         }
-        let placed: Vec<_> = batches
+        let prepared: Vec<_> = batches
             .iter()
             .map(|batch| PreparedBatch {
                 header: *batch.header(),
@@ -144,7 +145,7 @@ impl PartitionLog {
                 batch,
             })
             .collect();
-        self.append(&placed, now)
+        self.append(&prepared, now)
     }
 
     fn append(&mut self, batches: &[PreparedBatch<'_>], now: Now) -> Result<AppendInfo, LogError> {
@@ -176,12 +177,12 @@ impl PartitionLog {
             )));
         }
         let newest = batches.iter().map(|batch| batch.header.max_timestamp).max();
-        let stamped = first.header.timestamp_type() == TimestampType::LogAppendTime;
+        let uses_log_append_time = first.header.timestamp_type() == TimestampType::LogAppendTime;
         let mut appended = AppendInfo {
             first_offset: first.header.base_offset,
             last_offset: last.header.last_offset(),
             max_timestamp: newest.unwrap_or(Timestamp::NONE),
-            log_append_time: stamped.then_some(first.header.max_timestamp),
+            log_append_time: uses_log_append_time.then_some(first.header.max_timestamp),
             bytes,
             rolled: false,
         };
@@ -203,7 +204,7 @@ impl PartitionLog {
             rest = group.1;
         }
         appended.rolled = segments_before > 0 && self.segments.len() > segments_before;
-        self.flush.waiting_since.get_or_insert(now.instant);
+        self.flush.oldest_unflushed_at.get_or_insert(now.instant);
         assert_eq!(
             self.log_end,
             appended.last_offset.next(),
@@ -214,15 +215,14 @@ impl PartitionLog {
     }
 
     /// Rolls back a partially written append, unless the disk has failed.
-    // RENAME local before previous_end
     fn roll_back_append(
         &mut self,
-        before: Offset,
+        previous_end: Offset,
         now: Now,
         error: LogError,
     ) -> Result<AppendInfo, LogError> {
-        if !error.is_disk_failure() && self.log_end > before {
-            self.truncate_to(before, now)?;
+        if !error.is_disk_failure() && self.log_end > previous_end {
+            self.truncate_to(previous_end, now)?;
         }
         Err(error)
     }
@@ -249,9 +249,9 @@ impl PartitionLog {
         // The new segment starts at the log end offset even if compaction left a gap before the
         // batch, because recovery treats a gap between segments as lost records. The exception is a
         // batch whose relative offset would overflow.
-        let reachable = next.last_offset() - self.log_end <= i64::from(i32::MAX);
+        let fits_relative_offset = next.last_offset() - self.log_end <= i64::from(i32::MAX);
         self.roll(
-            if reachable {
+            if fits_relative_offset {
                 self.log_end
             } else {
                 next.base_offset
@@ -289,9 +289,9 @@ impl PartitionLog {
         let (base, size) = (segment.base, segment.size);
         let file = self.files.create(base, FileKind::Log)?;
         let mut parts: Vec<&[u8]> = Vec::with_capacity(2 * batches.len());
-        for placed in batches {
-            let bytes: &[u8] = placed.batch.bytes();
-            match &placed.patched {
+        for prepared in batches {
+            let bytes: &[u8] = prepared.batch.bytes();
+            match &prepared.patched {
                 Some(header) => parts.extend([
                     header.as_slice(),
                     bytes.get(HEADER_LEN..).unwrap_or_default(),
@@ -320,14 +320,14 @@ impl PartitionLog {
     /// Updates the indexes, leader epochs and producer state for batches that were just written.
     fn apply_appended(&mut self, batches: &[PreparedBatch<'_>], now: Now) -> Result<(), LogError> {
         let config = Arc::clone(&self.config);
-        for placed in batches {
-            let header = &placed.header;
+        for prepared in batches {
+            let header = &prepared.header;
             let Some(segment) = self.segments.last_mut() else {
                 continue;
             };
             let position = segment.size;
             segment.index_batch(header, &config);
-            segment.appended = now.wall;
+            segment.last_append_time = now.wall;
             let (base, size) = (segment.base, segment.size);
             self.positions.insert(header.base_offset, base, position);
             self.log_end = header.next_offset();
@@ -342,7 +342,7 @@ impl PartitionLog {
                 && let Some(producers) = &mut self.producers
             {
                 let marker = if header.is_control() {
-                    parse_marker(placed.batch)
+                    parse_marker(prepared.batch)
                 } else {
                     None
                 };
@@ -396,7 +396,7 @@ impl PartitionLog {
         let Some(segment) = self.segments.last_mut() else {
             return Ok(());
         };
-        segment.index_time();
+        segment.index_max_timestamp();
         match segment.save_indexes(&self.files) {
             // The entries stay in memory until a later flush can write them.
             Err(LogError::DiskFull { .. } | LogError::TooManyOpenFiles { .. }) => {}
@@ -405,6 +405,3 @@ impl PartitionLog {
         self.release_reserved()
     }
 }
-// RENAME all placed prepared
-// RENAME all stamped uses_log_append_time
-// RENAME all reachable fits_relative_offset

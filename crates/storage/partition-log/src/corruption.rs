@@ -37,8 +37,8 @@ impl PartitionLog {
         segment: Offset,
         position: u64,
     ) -> Option<&CorruptRange> {
-        self.corrupt_ranges.iter().find(|damage| {
-            damage.segment == segment && damage.bytes.end.max(damage.bytes.start + 1) > position
+        self.corrupt_ranges.iter().find(|range| {
+            range.segment == segment && range.bytes.end.max(range.bytes.start + 1) > position
         })
     }
 
@@ -46,7 +46,7 @@ impl PartitionLog {
     pub(crate) fn corrupt_range_at(&self, offset: Offset) -> Option<&CorruptRange> {
         self.corrupt_ranges
             .iter()
-            .find(|damage| damage.offsets.contains(&offset))
+            .find(|range| range.offsets.contains(&offset))
     }
 
     /// Drops corrupt ranges that were truncated or are below the log start offset.
@@ -55,9 +55,9 @@ impl PartitionLog {
         let before = self.corrupt_ranges.clone();
         self.open_transaction_cache.clear();
         self.corrupt_ranges
-            .retain(|damage| damage.offsets.end > start && damage.offsets.start < end);
-        for damage in &mut self.corrupt_ranges {
-            damage.offsets.end = damage.offsets.end.min(end);
+            .retain(|range| range.offsets.end > start && range.offsets.start < end);
+        for range in &mut self.corrupt_ranges {
+            range.offsets.end = range.offsets.end.min(end);
         }
         if self.corrupt_ranges == before {
             Ok(())
@@ -94,13 +94,16 @@ impl PartitionLog {
         let content = read_if_present(self.files.disk(), &self.files.path(CORRUPT_RANGES))?
             .unwrap_or_default();
         let content = String::from_utf8_lossy(&content);
-        self.corrupt_ranges = content.lines().skip(1).filter_map(parse).collect();
+        self.corrupt_ranges = content
+            .lines()
+            .skip(1)
+            .filter_map(parse_corrupt_range)
+            .collect();
         Ok(())
     }
 }
 
-// RENAME parse parse_corrupt_range
-fn parse(line: &str) -> Option<CorruptRange> {
+fn parse_corrupt_range(line: &str) -> Option<CorruptRange> {
     let mut words = line.split_whitespace();
     let mut offset = || words.next()?.parse().ok();
     let offsets = Offset(offset()?)..Offset(offset()?);
@@ -112,4 +115,3 @@ fn parse(line: &str) -> Option<CorruptRange> {
         bytes: byte()?..byte()?,
     })
 }
-// RENAME all damage range

@@ -107,25 +107,27 @@ impl LogDirectory {
             .filter(|entry| entry.is_dir)
             .filter_map(parse_listed_directory)
             .collect();
-        listed.sort_by(|one, other| one.partition.cmp(&other.partition));
+        listed.sort_by(|left, right| left.partition.cmp(&right.partition));
 
         let identity =
             Identity::load_or_create(&*disk, entropy, path, identity, !listed.is_empty())?;
         let boot = disk.boot_and_mount_id(path).ok();
         let restart = Restart::detect(&*disk, path, boot.as_deref(), identity.is_new)?;
-        let asked = pending_registration::read(&*disk, path, restart)?;
+        let registration = pending_registration::read(&*disk, path, restart)?;
         let new_logs = NewLogs::load(&*disk, path, restart)?;
 
         let mut offsets = |name: &str| read_checkpoint(&*disk, path, name, &mut warnings);
-        let (points, starts) = (offsets(RECOVERY_POINTS)?, offsets(LOG_STARTS)?);
-        let (marks, cleaned) = (offsets(HIGH_WATERMARKS)?, offsets(CLEANER_OFFSETS)?);
-        let expected_ends = ExpectedEnds::new(restart, [&points, &marks]);
+        let (recovery_points, log_starts) = (offsets(RECOVERY_POINTS)?, offsets(LOG_STARTS)?);
+        let (high_watermarks, cleaner_offsets) =
+            (offsets(HIGH_WATERMARKS)?, offsets(CLEANER_OFFSETS)?);
+        let expected_ends = ExpectedEnds::new(restart, [&recovery_points, &high_watermarks]);
         let directory_id = identity.directory_id;
         let path = path.to_owned();
         let strays = Strays::load(&*disk, &path, &listed)?;
-        let checkpoints = Checkpoints::new(points, starts, marks);
-        let cleaned = CheckpointFile::new(CLEANER_OFFSETS, cleaned);
-        let mut environment = DirectoryState::new(files, path, identity, checkpoints, cleaned);
+        let checkpoints = Checkpoints::new(recovery_points, log_starts, high_watermarks);
+        let cleaner_offsets = CheckpointFile::new(CLEANER_OFFSETS, cleaner_offsets);
+        let mut environment =
+            DirectoryState::new(files, path, identity, checkpoints, cleaner_offsets);
         environment.strays = strays;
         environment.new_logs = new_logs;
         if restart == Restart::Unclean
@@ -134,12 +136,12 @@ impl LogDirectory {
             // A full disk must not prevent startup. The next checkpoint writes the file.
             warnings.push(error.to_string());
         }
-        for dropped in listed
+        for deleted in listed
             .iter()
             .filter(|listed| listed.kind == DirectoryKind::Delete)
         {
-            let dropped = environment.path.join(&dropped.name);
-            environment.schedule_removal(dropped, Instant(0));
+            let deleted = environment.path.join(&deleted.name);
+            environment.schedule_removal(deleted, Instant(0));
         }
         expected_ends.forget_deleted(&listed, &environment);
         let environment = Arc::new(environment);
@@ -147,7 +149,7 @@ impl LogDirectory {
             environment,
             directory_id,
             restart,
-            pending_registration: asked,
+            pending_registration: registration,
             listed,
             expected_ends,
             warnings,
@@ -213,9 +215,9 @@ impl LogDirectory {
     /// Stores a broker registration, in the caller's encoding, before it is sent. Does nothing if
     /// no previous broker epoch is known, because the next start could not rule out data loss
     /// anyway.
-    pub fn save_pending_registration(&self, asked: &str) -> Result<(), LogError> {
+    pub fn save_pending_registration(&self, registration: &str) -> Result<(), LogError> {
         if self.restart.broker_epoch() > BrokerEpoch::NONE {
-            pending_registration::write(self.disk(), self.path(), self.restart, asked)?;
+            pending_registration::write(self.disk(), self.path(), self.restart, registration)?;
         }
         Ok(())
     }
@@ -247,8 +249,8 @@ impl LogDirectory {
         let first = self
             .listed
             .partition_point(|listed| listed.partition < *partition);
-        let mut named = self.listed.iter().skip(first);
-        named
+        let mut candidates = self.listed.iter().skip(first);
+        candidates
             .by_ref()
             .take_while(|listed| listed.partition == *partition)
             .any(|listed| listed.kind == DirectoryKind::Log)
@@ -355,8 +357,8 @@ impl LogDirectory {
         now: Now,
     ) -> Result<(PartitionLog, Recovery), LogError> {
         let stored_id = self.topic_id_of(partition)?;
-        if let (Some(stored), Some(wanted)) = (stored_id, topic_id)
-            && stored != wanted
+        if let (Some(stored), Some(expected)) = (stored_id, topic_id)
+            && stored != expected
         {
             self.mark_stray(partition, stored, now.wall)?;
         }
@@ -385,7 +387,6 @@ impl LogDirectory {
     /// Like [`LogDirectory::open_log`], but for the metadata log, which the controller closes after
     /// the broker has closed the directory. It does not prevent a clean shutdown, and is scanned
     /// from its recovery point at every start.
-    // RENAME local other other_restart
     pub fn open_metadata_log(
         &self,
         partition: &TopicPartition,
@@ -397,7 +398,7 @@ impl LogDirectory {
         environment.set_metadata_partition(partition);
         let restart = match self.restart {
             Restart::Clean { .. } => Restart::Unclean,
-            other => other,
+            other_restart => other_restart,
         };
         PartitionLog::open(environment, partition, Some(topic_id), config, restart, now)
     }
@@ -447,9 +448,9 @@ fn parse_listed_directory(entry: &environment::Entry) -> Option<ListedDirectory>
 /// crash.
 fn create_dir_durably(disk: &dyn Disk, path: &Path) -> std::io::Result<()> {
     let missing = |path: &&Path| !path.as_os_str().is_empty() && !disk.exists(path);
-    let made: Vec<_> = path.ancestors().take_while(missing).collect();
+    let created: Vec<_> = path.ancestors().take_while(missing).collect();
     disk.create_dir_all(path)?;
-    let parents = made.iter().filter_map(|path| path.parent());
+    let parents = created.iter().filter_map(|path| path.parent());
     let parents = parents.filter(|parent| !parent.as_os_str().is_empty());
     for parent in parents {
         disk.sync_dir(parent)?;
@@ -537,14 +538,3 @@ pub(crate) fn rename_partition_directory(
     environment.forget(partition);
     Ok(to)
 }
-// RENAME all asked registration
-// RENAME all points recovery_points
-// RENAME all starts log_starts
-// RENAME all marks high_watermarks
-// RENAME all cleaned cleaner_offsets
-// RENAME all dropped deleted
-// RENAME all named candidates
-// RENAME all wanted expected
-// RENAME all made created
-// RENAME all one left
-// RENAME all other right

@@ -60,7 +60,7 @@ impl DirectoryState {
         path: PathBuf,
         identity: Identity,
         checkpoints: Checkpoints,
-        cleaned: CheckpointFile,
+        cleaner_offsets: CheckpointFile,
     ) -> Self {
         Self {
             files,
@@ -71,7 +71,7 @@ impl DirectoryState {
             clock: Mutex::default(),
             strays: Strays::default(),
             new_logs: NewLogs::default(),
-            cleaner_offsets: cleaned,
+            cleaner_offsets,
             loss_writer: Mutex::default(),
             space: FreeSpace::default(),
             reserved: Arc::default(),
@@ -145,8 +145,8 @@ impl DirectoryState {
     /// Returns whether the volume is full. It counts as full from the time an append is rejected
     /// until there is room for an append of that size plus a margin, which prevents flapping.
     pub(crate) fn is_full(&self) -> bool {
-        let refused = self.space.rejected_bytes.load(Ordering::Relaxed);
-        if refused == 0 {
+        let rejected_bytes = self.space.rejected_bytes.load(Ordering::Relaxed);
+        if rejected_bytes == 0 {
             return false;
         }
         let Ok(usage) = self.files.disk().usage(&self.path) else {
@@ -154,7 +154,7 @@ impl DirectoryState {
         };
         let reserve = self.space.reserve.load(Ordering::Relaxed);
         let reserve = reserve.min(usage.total / FreeSpace::RESERVE_DIVISOR);
-        let is_full = usage.available < refused + reserve + reserve / 4;
+        let is_full = usage.available < rejected_bytes + reserve + reserve / 4;
         if !is_full {
             self.space.rejected_bytes.store(0, Ordering::Relaxed);
         }
@@ -227,13 +227,11 @@ struct WallClock {
     /// The last trusted reading.
     base: Option<Now>,
     /// The first reading after a jump that is not accepted yet.
-    // RENAME stepped pending_jump
-    stepped: Option<Now>,
+    pending_jump: Option<Now>,
 }
 
 impl WallClock {
-    // RENAME STEP_MAX JUMP_THRESHOLD
-    const STEP_MAX: Duration = Duration::from_secs(600);
+    const JUMP_THRESHOLD: Duration = Duration::from_secs(600);
     const ACCEPT_JUMP_AFTER: Duration = Duration::from_secs(3600);
 
     fn read(&mut self, now: Now) -> Timestamp {
@@ -241,34 +239,33 @@ impl WallClock {
             self.base = Some(now);
             return now.wall;
         };
-        let expected = advance(base, now.instant);
+        let expected = expected_wall_time(base, now.instant);
         if is_near(now.wall, expected) {
             self.base = Some(now);
-            self.stepped = None;
+            self.pending_jump = None;
             return now.wall;
         }
-        let stepped = match self.stepped {
-            Some(stepped) if is_near(now.wall, advance(stepped, now.instant)) => stepped,
+        let stepped = match self.pending_jump {
+            Some(stepped) if is_near(now.wall, expected_wall_time(stepped, now.instant)) => stepped,
             _ => now,
         };
         if now.instant.since(stepped.instant) >= Self::ACCEPT_JUMP_AFTER {
             self.base = Some(now);
-            self.stepped = None;
+            self.pending_jump = None;
             return now.wall;
         }
-        self.stepped = Some(stepped);
+        self.pending_jump = Some(stepped);
         expected.min(now.wall)
     }
 }
 
-// RENAME advance expected_wall_time
-fn advance(from: Now, to: Instant) -> Timestamp {
-    let passed = i64::try_from(to.since(from.instant).as_millis()).unwrap_or(i64::MAX);
-    Timestamp(from.wall.0.saturating_add(passed))
+fn expected_wall_time(from: Now, to: Instant) -> Timestamp {
+    let elapsed_ms = i64::try_from(to.since(from.instant).as_millis()).unwrap_or(i64::MAX);
+    Timestamp(from.wall.0.saturating_add(elapsed_ms))
 }
 
 fn is_near(a: Timestamp, b: Timestamp) -> bool {
-    u128::from(a.0.abs_diff(b.0)) <= WallClock::STEP_MAX.as_millis()
+    u128::from(a.0.abs_diff(b.0)) <= WallClock::JUMP_THRESHOLD.as_millis()
 }
 
 #[cfg(test)]
@@ -312,6 +309,3 @@ mod tests {
         );
     }
 }
-// RENAME all refused rejected_bytes
-// RENAME all cleaned cleaner_offsets
-// RENAME all passed elapsed_ms

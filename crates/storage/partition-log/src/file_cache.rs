@@ -44,17 +44,17 @@ impl SharedEntries {
 
     /// Evicts the older half of the files. Returns `false` if the cache is empty.
     fn close_half(&self) -> bool {
-        let mut open = self.lock();
-        let wanted = open.files.len().div_ceil(2);
-        let mut closed = Vec::with_capacity(wanted);
-        while closed.len() < wanted
-            && let Some(oldest) = open.order.pop_front()
+        let mut entries = self.lock();
+        let evict_count = entries.files.len().div_ceil(2);
+        let mut closed = Vec::with_capacity(evict_count);
+        while closed.len() < evict_count
+            && let Some(oldest) = entries.order.pop_front()
         {
-            closed.extend(open.files.remove(&oldest));
+            closed.extend(entries.files.remove(&oldest));
         }
-        open.track_evicted(&closed);
+        entries.track_evicted(&closed);
         // Release the lock first, because closing a file is a system call.
-        drop(open);
+        drop(entries);
         !closed.is_empty()
     }
 }
@@ -121,9 +121,9 @@ impl FileCache {
     /// Returns the number of evicted files that readers still hold open.
     #[must_use]
     pub fn evicted_in_use(&self) -> usize {
-        let mut open = self.lock();
-        open.forget_closed();
-        open.evicted.len()
+        let mut entries = self.lock();
+        entries.forget_closed();
+        entries.evicted.len()
     }
 
     fn lock(&self) -> MutexGuard<'_, CacheEntries> {
@@ -132,9 +132,9 @@ impl FileCache {
 
     /// Returns a new log ID that is unique within the process.
     pub(crate) fn register_log(&self) -> u64 {
-        let mut open = self.lock();
-        open.next_log += 1;
-        open.next_log
+        let mut entries = self.lock();
+        entries.next_log += 1;
+        entries.next_log
     }
 
     /// Returns the file for `key`, opening it on a cache miss.
@@ -161,33 +161,35 @@ impl FileCache {
 
     fn insert(&self, key: FileKey, file: Arc<dyn File>) {
         let mut closed = Vec::new();
-        let mut open = self.lock();
-        if open.files.insert(key, Slot { file, used: true }).is_none() {
-            open.order.push_back(key);
+        let mut entries = self.lock();
+        if entries
+            .files
+            .insert(key, Slot { file, used: true })
+            .is_none()
+        {
+            entries.order.push_back(key);
         }
         // The loop terminates: a key is requeued only once per use, and the lock prevents new uses.
-        while open.files.len() > self.capacity
-            && let Some(oldest) = open.order.pop_front()
+        while entries.files.len() > self.capacity
+            && let Some(oldest) = entries.order.pop_front()
         {
-            let Some(slot) = open.files.get_mut(&oldest) else {
+            let Some(slot) = entries.files.get_mut(&oldest) else {
                 continue;
             };
             if std::mem::take(&mut slot.used) {
-                open.order.push_back(oldest);
+                entries.order.push_back(oldest);
             } else {
-                closed.extend(open.files.remove(&oldest));
+                closed.extend(entries.files.remove(&oldest));
             }
         }
-        open.track_evicted(&closed);
-        let CacheEntries { files, order, .. } = &mut *open;
+        entries.track_evicted(&closed);
+        let CacheEntries { files, order, .. } = &mut *entries;
         if order.len() > 2 * files.len() + 64 {
             let mut seen = HashSet::with_capacity(files.len());
             order.retain(|key| files.contains_key(key) && seen.insert(*key));
         }
-        drop(open);
+        drop(entries);
         // Close the files after releasing the lock, because that is a system call.
         drop(closed);
     }
 }
-// RENAME all wanted evict_count
-// RENAME all open entries

@@ -115,8 +115,7 @@ impl LogFiles {
     }
 
     /// Lists the file names in the partition directory.
-    // RENAME names list_file_names
-    pub(crate) fn names(&self) -> Result<Vec<String>, LogError> {
+    pub(crate) fn list_file_names(&self) -> Result<Vec<String>, LogError> {
         let directory = self.directory();
         let entries = self.disk().list(&directory);
         let entries = entries.context(|| format!("listing {}", directory.display()))?;

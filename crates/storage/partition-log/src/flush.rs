@@ -89,7 +89,7 @@ impl PartitionLog {
     /// Returns the time at which `flush.ms` requires a flush.
     #[must_use]
     pub fn flush_deadline(&self) -> Option<Instant> {
-        Some(self.flush.waiting_since? + self.config.flush_ms?)
+        Some(self.flush.oldest_unflushed_at? + self.config.flush_ms?)
     }
 
     fn sealed_end(&self) -> Offset {
@@ -115,14 +115,14 @@ impl PartitionLog {
         let files = self.files_to_flush(up_to)?;
         self.flush.in_flight = Some(up_to);
         if up_to == self.log_end {
-            self.flush.waiting_since = None;
+            self.flush.oldest_unflushed_at = None;
         }
         Ok(Some(Flush { files, up_to }))
     }
 
     fn files_to_flush(&mut self, up_to: Offset) -> Result<Vec<Arc<dyn File>>, LogError> {
         let mut files = Vec::new();
-        let first = self.segment_of(self.recovery_point).unwrap_or(0);
+        let first = self.segment_index_for(self.recovery_point).unwrap_or(0);
         let last = self.segments.len().saturating_sub(1);
         let mut next = first;
         for (index, segment) in self.segments.iter_mut().enumerate().skip(first) {
@@ -151,19 +151,19 @@ impl PartitionLog {
             next = index + 1;
         }
         self.save_epochs()?;
-        if self.flush.epochs_written {
+        if self.flush.epochs_unflushed {
             let path = self.files.path(LEADER_EPOCHS);
             let file = self
                 .files
                 .disk()
                 .open(&path, environment::OpenMode::ReadWrite);
             files.push(file.context(|| format!("opening {}", path.display()))?);
-            self.flush.epochs_written = false;
+            self.flush.epochs_unflushed = false;
         }
         for segment in self.segments.iter_mut().take(next).skip(first) {
             segment.has_unflushed_aborted = false;
         }
-        if std::mem::take(&mut self.flush.id_written) {
+        if std::mem::take(&mut self.flush.topic_id_unflushed) {
             let path = self.files.path(PARTITION_METADATA);
             let file = self
                 .files
@@ -248,8 +248,9 @@ impl PartitionLog {
 
     /// Returns whether any data or state may not be durable yet.
     fn has_unflushed_state(&self) -> bool {
-        let beside = self.epochs_unsaved || self.flush.epochs_written || self.flush.id_written;
-        self.writer.is_some() || self.log_end > self.recovery_point || beside
+        let has_unflushed_metadata =
+            self.epochs_unsaved || self.flush.epochs_unflushed || self.flush.topic_id_unflushed;
+        self.writer.is_some() || self.log_end > self.recovery_point || has_unflushed_metadata
     }
 
     /// Writes the state that exists only in memory. Returns the active segment's index files.
@@ -321,4 +322,3 @@ impl PartitionLog {
         self.segments.shrink_to_fit();
     }
 }
-// RENAME all beside has_unflushed_metadata

@@ -25,7 +25,7 @@ impl PartitionLog {
         self.write_marker(INCOMPLETE)?;
         self.is_incomplete = true;
         let keep_below = self.begin_keeping_segments()?;
-        self.start_over(Offset::ZERO, keep_below, now)
+        self.reset_log(Offset::ZERO, keep_below, now)
     }
 
     /// Records that the log has all committed records again.

@@ -152,10 +152,10 @@ impl<E: Entry> Index<E> {
     /// [`slice::partition_point`], those entries must form a prefix.
     pub(crate) fn partition_point(
         &self,
-        holds: impl Fn(&E) -> bool,
+        predicate: impl Fn(&E) -> bool,
         file: impl FnOnce() -> Result<Arc<dyn File>, LogError>,
     ) -> Result<(u64, Option<E>), LogError> {
-        let in_tail = self.tail.partition_point(&holds);
+        let in_tail = self.tail.partition_point(&predicate);
         if in_tail > 0 {
             return Ok((
                 u64::from(self.on_disk) + in_tail as u64,
@@ -165,7 +165,7 @@ impl<E: Entry> Index<E> {
         if self.on_disk == 0 {
             return Ok((0, None));
         }
-        search(&*file()?, self.on_disk, holds)
+        search(&*file()?, self.on_disk, predicate)
     }
 
     /// Appends the in-memory tail to the file.
@@ -226,13 +226,13 @@ fn read_entry<E: Entry>(file: &dyn File, number: u32) -> Result<E, LogError> {
 fn search<E: Entry>(
     file: &dyn File,
     entries: u32,
-    holds: impl Fn(&E) -> bool,
+    predicate: impl Fn(&E) -> bool,
 ) -> Result<(u64, Option<E>), LogError> {
     // Invariant: entries before `low` satisfy the predicate, and entries from `high` on do not.
     let (mut low, mut high) = (0, entries);
     while high - low > BLOCK_ENTRIES {
         let middle = low + (high - low) / 2;
-        if holds(&read_entry(file, middle)?) {
+        if predicate(&read_entry(file, middle)?) {
             low = middle + 1;
         } else {
             high = middle;
@@ -245,13 +245,12 @@ fn search<E: Entry>(
     file.read_exact_at(&mut bytes, u64::from(from) * E::SIZE)
         .context(|| "reading an index".into())?;
     let block: Vec<E> = bytes.chunks_exact(size).map(E::decode).collect();
-    let held = block.partition_point(holds);
-    let count = u64::from(from) + held as u64;
+    let matching = block.partition_point(predicate);
+    let count = u64::from(from) + matching as u64;
     Ok((
         count,
-        held.checked_sub(1)
+        matching
+            .checked_sub(1)
             .and_then(|last| block.get(last).copied()),
     ))
 }
-// RENAME all holds predicate
-// RENAME all held matching

@@ -134,26 +134,22 @@ pub struct PartitionLog {
     pub(crate) epochs_unsaved: bool,
     pub(crate) producers: Option<Box<Producers>>,
     /// Offsets of the producer snapshots found at startup. Cleared when a snapshot is written.
-    // RENAME found_snapshots startup_snapshots
-    pub(crate) found_snapshots: Option<Box<[Offset]>>,
+    pub(crate) startup_snapshots: Option<Box<[Offset]>>,
     /// Known corrupt ranges, sorted by offset.
     pub(crate) corrupt_ranges: Vec<CorruptRange>,
     /// Maps the start offset of a corrupt range to the first offset of the oldest transaction that
     /// is open at that point.
     pub(crate) open_transaction_cache: Vec<(Offset, Option<Offset>)>,
     /// Removal deadline and base offset of each deleted segment whose files still exist.
-    // RENAME dropped segments_pending_removal
-    pub(crate) dropped: VecDeque<(Instant, Offset)>,
+    pub(crate) segments_pending_removal: VecDeque<(Instant, Offset)>,
     /// Deletions that `take_deletions` has not returned yet.
     pub(crate) deletions: Vec<Deletion>,
     pub(crate) positions: PositionCache,
     pub(crate) flush: FlushState,
     /// Counts truncations and rebuilt transaction indexes, which invalidate earlier reads.
-    // RENAME truncations truncation_count
-    pub(crate) truncations: u64,
+    pub(crate) truncation_count: u64,
     /// Counts segment replacements by compaction, which invalidate file positions.
-    // RENAME replacements replacement_count
-    pub(crate) replacements: u64,
+    pub(crate) replacement_count: u64,
     /// Whether segments were replaced since the directory was last flushed. A crash may restore the
     /// old ones.
     pub(crate) unflushed_swap: bool,
@@ -188,18 +184,15 @@ pub(crate) struct FlushState {
     /// End offset of the flush in flight.
     pub(crate) in_flight: Option<Offset>,
     /// Append time of the oldest record that no flush covers yet.
-    // RENAME waiting_since oldest_unflushed_at
-    pub(crate) waiting_since: Option<Instant>,
+    pub(crate) oldest_unflushed_at: Option<Instant>,
     /// Whether files were created or renamed since the partition directory was last flushed.
     pub(crate) directory_changed: bool,
     /// Whether the partition directory was created since the log directory was last flushed.
     pub(crate) parent_changed: bool,
     /// Whether the leader epoch checkpoint needs a flush.
-    // RENAME epochs_written epochs_unflushed
-    pub(crate) epochs_written: bool,
+    pub(crate) epochs_unflushed: bool,
     /// Whether `partition.metadata` needs a flush.
-    // RENAME id_written topic_id_unflushed
-    pub(crate) id_written: bool,
+    pub(crate) topic_id_unflushed: bool,
     /// Log end offset at startup, lowered by truncations. Records below it may be on disk even if
     /// they are above the recovery point.
     pub(crate) startup_end_offset: Offset,
@@ -293,7 +286,7 @@ impl PartitionLog {
     pub fn corrupt_ranges(&self) -> Vec<Range<Offset>> {
         self.corrupt_ranges
             .iter()
-            .map(|damage| damage.offsets.clone())
+            .map(|range| range.offsets.clone())
             .collect()
     }
 
@@ -322,7 +315,7 @@ impl PartitionLog {
                         file.write_all_at(&[&text_files::write_partition_metadata(topic_id)], 0)
                     })
                     .context(|| format!("writing {}", path.display()))?;
-                self.flush.id_written = true;
+                self.flush.topic_id_unflushed = true;
             }
             None => self.write_topic_id()?,
         }
@@ -413,12 +406,11 @@ impl PartitionLog {
             Arc::clone(&self.files.environment),
             self.files.partition.clone(),
         );
-        *self = Self::absent(files, Arc::clone(&self.config), self.topic_id);
+        *self = Self::without_directory(files, Arc::clone(&self.config), self.topic_id);
     }
 
     /// Creates an empty log that has no directory.
-    // RENAME absent without_directory
-    pub(crate) fn absent(
+    pub(crate) fn without_directory(
         files: LogFiles,
         config: Arc<LogConfig>,
         topic_id: Option<TopicId>,
@@ -437,15 +429,15 @@ impl PartitionLog {
             epochs: None,
             epochs_unsaved: false,
             producers: None,
-            found_snapshots: None,
+            startup_snapshots: None,
             corrupt_ranges: Vec::new(),
             open_transaction_cache: Vec::new(),
-            dropped: VecDeque::new(),
+            segments_pending_removal: VecDeque::new(),
             deletions: Vec::new(),
             positions: PositionCache::default(),
             flush: FlushState::default(),
-            truncations: 0,
-            replacements: 0,
+            truncation_count: 0,
+            replacement_count: 0,
             unflushed_swap: false,
             cleaned_end: Offset::ZERO,
             cleaning: ClaimSlot::default(),
@@ -494,8 +486,7 @@ impl PartitionLog {
     }
 
     /// Returns the index of the last segment whose base offset is at most `offset`.
-    // RENAME segment_of segment_index_for
-    pub(crate) fn segment_of(&self, offset: Offset) -> Option<usize> {
+    pub(crate) fn segment_index_for(&self, offset: Offset) -> Option<usize> {
         self.segments
             .partition_point(|segment| segment.base <= offset)
             .checked_sub(1)
@@ -525,4 +516,3 @@ impl PartitionLog {
             .to_string()
     }
 }
-// RENAME all damage range

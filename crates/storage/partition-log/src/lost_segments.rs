@@ -16,23 +16,22 @@ use crate::names::{DELETED, FileKind, parse_file_name};
 use crate::segment::Segment;
 
 /// Returns the base offsets of the segments that have a time index but no records.
-// RENAME suspect_segments find_possibly_lost_segments
-pub(crate) fn suspect_segments(entries: &[Entry]) -> BTreeSet<Offset> {
+pub(crate) fn find_possibly_lost_segments(entries: &[Entry]) -> BTreeSet<Offset> {
     let base_of = |name: &str, kind: FileKind| {
-        parse_file_name(name).and_then(|(base, found)| (found == kind).then_some(base))
+        parse_file_name(name).and_then(|(base, parsed_kind)| (parsed_kind == kind).then_some(base))
     };
     let indexes = entries.iter().filter(|entry| entry.len > 0);
-    let mut suspects: BTreeSet<Offset> = indexes
+    let mut lost_candidates: BTreeSet<Offset> = indexes
         .filter_map(|entry| base_of(&entry.name, FileKind::TimeIndex))
         .collect();
     for entry in entries {
         let name = entry.name.strip_suffix(DELETED);
         let name = name.or((entry.len > 0).then_some(entry.name.as_str()));
         if let Some(base) = name.and_then(|name| base_of(name, FileKind::Log)) {
-            suspects.remove(&base);
+            lost_candidates.remove(&base);
         }
     }
-    suspects
+    lost_candidates
 }
 
 impl PartitionLog {
@@ -40,10 +39,10 @@ impl PartitionLog {
     /// `recorded_start` is the log start offset in the checkpoint.
     pub(crate) fn find_lost_prefix(
         &self,
-        suspects: &BTreeSet<Offset>,
+        lost_candidates: &BTreeSet<Offset>,
         recorded_start: Offset,
     ) -> Option<Range<Offset>> {
-        let lost = recorded_start.max(*suspects.first()?)..self.log_start;
+        let lost = recorded_start.max(*lost_candidates.first()?)..self.log_start;
         (!lost.is_empty()).then_some(lost)
     }
 
@@ -51,10 +50,10 @@ impl PartitionLog {
     /// there and the records are repaired from another replica.
     pub(crate) fn mark_lost_segments(
         &mut self,
-        suspects: &BTreeSet<Offset>,
+        lost_candidates: &BTreeSet<Offset>,
     ) -> Result<(), LogError> {
-        for &base in suspects {
-            let Some(index) = self.segment_of(base) else {
+        for &base in lost_candidates {
+            let Some(index) = self.segment_index_for(base) else {
                 continue;
             };
             let Some([segment, next]) = self.segments.get(index..index + 2) else {
@@ -77,8 +76,7 @@ impl PartitionLog {
                     segment,
                     bytes: size..size,
                 });
-                self.corrupt_ranges
-                    .sort_by_key(|damage| damage.offsets.start);
+                self.corrupt_ranges.sort_by_key(|range| range.offsets.start);
                 self.save_corrupt_ranges()?;
             }
         }
@@ -87,50 +85,45 @@ impl PartitionLog {
 
     /// Prepares to repair the range of a lost segment. If `len` more bytes do not fit into the
     /// preceding segment, moves the range into a new, empty segment.
-    // RENAME make_room_for make_room_for_repair
-    pub(crate) fn make_room_for(
+    pub(crate) fn make_room_for_repair(
         &mut self,
-        damage: CorruptRange,
+        range: CorruptRange,
         len: u64,
     ) -> Result<CorruptRange, LogError> {
-        let Some((index, previous)) = self.segment_at(damage.segment) else {
-            return Ok(damage);
+        let Some((index, previous)) = self.segment_at(range.segment) else {
+            return Ok(range);
         };
-        let base = damage.offsets.start;
-        let is_lost = damage.bytes == (previous.size..previous.size) && base > previous.base;
+        let base = range.offsets.start;
+        let is_lost = range.bytes == (previous.size..previous.size) && base > previous.base;
         let fits = previous.size + len <= self.config.segment_bytes;
         let created = previous.created;
         let Some(next) = self.segments.get(index + 1).map(|next| next.base) else {
-            return Ok(damage);
+            return Ok(range);
         };
         // The new segment already exists if a crash occurred before the move was recorded.
         if !is_lost || (fits && next != base) {
-            return Ok(damage);
+            return Ok(range);
         }
         if next != base {
             self.files.create(base, FileKind::Log)?;
             self.files.sync_directory()?;
             self.segments.insert(index + 1, Segment::new(base, created));
-            self.truncations += 1;
+            self.truncation_count += 1;
             self.positions.clear();
         }
         let moved = CorruptRange {
-            offsets: damage.offsets.clone(),
+            offsets: range.offsets.clone(),
             segment: base,
             bytes: 0..0,
         };
-        for known in self
+        for existing in self
             .corrupt_ranges
             .iter_mut()
-            .filter(|known| **known == damage)
+            .filter(|existing| **existing == range)
         {
-            known.clone_from(&moved);
+            existing.clone_from(&moved);
         }
         self.save_corrupt_ranges()?;
         Ok(moved)
     }
 }
-// RENAME all damage range
-// RENAME all known existing
-// RENAME all suspects lost_candidates
-// RENAME all found parsed_kind

@@ -128,8 +128,8 @@ pub(crate) fn parse_directory_name(name: &str) -> Option<(TopicPartition, Direct
 
 fn parse_partition(name: &str) -> Option<TopicPartition> {
     let (topic, partition) = name.rsplit_once('-')?;
-    let plain = !partition.is_empty() && partition.bytes().all(|digit| digit.is_ascii_digit());
-    let partition = if plain {
+    let is_numeric = !partition.is_empty() && partition.bytes().all(|digit| digit.is_ascii_digit());
+    let partition = if is_numeric {
         partition.parse().ok()?
     } else {
         return None;
@@ -228,4 +228,3 @@ mod tests {
         );
     }
 }
-// RENAME all plain is_numeric

@@ -14,14 +14,14 @@ use crate::environment::{DirectoryState, LogState};
 use crate::error::{IoContext, LogError};
 use crate::files::LogFiles;
 use crate::log::{PartitionLog, Recovery, Writer};
-use crate::lost_segments::suspect_segments;
+use crate::lost_segments::find_possibly_lost_segments;
 use crate::names::{
     CLEANED, CORRUPT_RANGES, DELETED, FileKind, SWAP, TEMPORARY, file_name, file_path,
     parse_file_name,
 };
 use crate::scan::{BatchScan, HeaderScan};
 use crate::segment::Segment;
-use crate::state::snapshots_among;
+use crate::state::parse_snapshot_offsets;
 
 /// Sizes of a segment's files, by kind.
 type FileSizes = BTreeMap<FileKind, u64>;
@@ -30,8 +30,7 @@ type FileSizes = BTreeMap<FileKind, u64>;
 struct Listing {
     entries: Vec<Entry>,
     /// Base offsets of the segments that may have been lost.
-    // RENAME suspects possibly_lost_segments
-    suspects: BTreeSet<Offset>,
+    possibly_lost_segments: BTreeSet<Offset>,
 }
 
 impl PartitionLog {
@@ -45,17 +44,22 @@ impl PartitionLog {
     ) -> Result<(Self, Recovery), LogError> {
         // Take the first clock reading, against which later jumps are detected.
         environment.retention_time(now);
-        let known = environment.log_offsets(partition);
+        let checkpointed = environment.log_offsets(partition);
         let files = LogFiles::new(environment, partition.clone());
-        let mut log = Self::absent(files, config, topic_id);
-        let Some(Listing { entries, suspects }) = log.clean_up_and_list()? else {
+        let mut log = Self::without_directory(files, config, topic_id);
+        let Some(Listing {
+            entries,
+            possibly_lost_segments: suspects,
+        }) = log.clean_up_and_list()?
+        else {
             return Ok((log, Recovery::default()));
         };
         log.exists = true;
         log.load_markers(&entries);
-        log.flush.id_written = log.is_in_new_logs_file();
+        log.flush.topic_id_unflushed = log.is_in_new_logs_file();
         let orphans = log.load_segments(&entries, now.wall);
-        log.found_snapshots = Some(snapshots_among(entries.iter().map(|it| &it.name)).into());
+        log.startup_snapshots =
+            Some(parse_snapshot_offsets(entries.iter().map(|it| &it.name)).into());
         if entries.iter().any(|entry| entry.name == CORRUPT_RANGES) {
             log.load_corrupt_ranges()?;
         }
@@ -63,19 +67,21 @@ impl PartitionLog {
             .segments
             .first()
             .map_or(Offset::ZERO, |segment| segment.base);
-        log.log_start = known.log_start.map_or(first, |start| start.max(first));
+        log.log_start = checkpointed
+            .log_start
+            .map_or(first, |start| start.max(first));
 
         // A log that was closed cleanly earlier in this run needs no recovery either.
-        let clean = restart.is_clean() && known.state == LogState::Unopened
-            || known.state == LogState::Closed;
-        let recovery_point = known.recovery_point.unwrap_or(Offset::ZERO);
+        let clean = restart.is_clean() && checkpointed.state == LogState::Unopened
+            || checkpointed.state == LogState::Closed;
+        let recovery_point = checkpointed.recovery_point.unwrap_or(Offset::ZERO);
         // Recovery itself rebuilds the indexes of the segments that it scans.
         let unscanned = match clean {
             true => log.segments.len(),
-            false => log.segment_of(recovery_point).unwrap_or(0),
+            false => log.segment_index_for(recovery_point).unwrap_or(0),
         };
         let has_lost_indexes = log.mark_lost_indexes(unscanned)?;
-        let mut recovery = if clean && log.open_clean(known.recovery_point)? {
+        let mut recovery = if clean && log.open_clean(checkpointed.recovery_point)? {
             Recovery::default()
         } else {
             let warm = !clean && matches!(restart, Restart::Warm { .. });
@@ -84,7 +90,8 @@ impl PartitionLog {
                 ..log.recover(recovery_point, warm)?
             }
         };
-        recovery.missing = log.find_lost_prefix(&suspects, known.log_start.unwrap_or_default());
+        recovery.missing =
+            log.find_lost_prefix(&suspects, checkpointed.log_start.unwrap_or_default());
         if recovery.missing.is_some() {
             log.record_lost_files()?;
         }
@@ -97,7 +104,7 @@ impl PartitionLog {
         }
         recovery.corrupt_ranges = log.corrupt_ranges();
         log.flush.startup_end_offset = log.log_end;
-        log.ensure_end_reaches_start(now)?;
+        log.reset_if_start_exceeds_end(now)?;
         log.assert_invariants();
         log.publish_state(LogState::Open);
         Ok((log, recovery))
@@ -127,7 +134,7 @@ impl PartitionLog {
         let Some(entries) = list()? else {
             return Ok(None);
         };
-        let suspects = suspect_segments(&entries);
+        let suspects = find_possibly_lost_segments(&entries);
         let unfinished = |entry: &Entry| {
             [DELETED, CLEANED, SWAP, TEMPORARY]
                 .iter()
@@ -135,7 +142,10 @@ impl PartitionLog {
                 && !entry.name.contains(".checkpoint")
         };
         if !entries.iter().any(unfinished) {
-            return Ok(Some(Listing { entries, suspects }));
+            return Ok(Some(Listing {
+                entries,
+                possibly_lost_segments: suspects,
+            }));
         }
         self.finish_swaps(&entries)?;
         for entry in entries
@@ -146,8 +156,11 @@ impl PartitionLog {
         }
         Ok(list()?.map(|entries| {
             // Completing a swap may have restored a segment file that seemed to be lost.
-            let suspects = &suspects & &suspect_segments(&entries);
-            Listing { entries, suspects }
+            let suspects = &suspects & &find_possibly_lost_segments(&entries);
+            Listing {
+                entries,
+                possibly_lost_segments: suspects,
+            }
         }))
     }
 
@@ -162,13 +175,16 @@ impl PartitionLog {
             .iter()
             .filter_map(|entry| parse_file_name(entry.name.strip_suffix(CLEANED)?));
         let unfinished_from = cleaned.map(|(base, _)| base).min().unwrap_or(Offset::MAX);
-        let (dropped, kept): (Vec<_>, Vec<_>) =
+        let (incomplete, complete): (Vec<_>, Vec<_>) =
             swaps.partition(|(base, ..)| *base >= unfinished_from);
-        for (_, _, entry) in dropped {
+        for (_, _, entry) in incomplete {
             self.files.remove(&entry.name)?;
         }
         let mut covered = Offset::MAX..Offset(i64::MIN);
-        for (base, _, entry) in kept.iter().filter(|(_, kind, _)| *kind == FileKind::Log) {
+        for (base, _, entry) in complete
+            .iter()
+            .filter(|(_, kind, _)| *kind == FileKind::Log)
+        {
             covered.start = covered.start.min(*base);
             covered.end = covered
                 .end
@@ -182,7 +198,7 @@ impl PartitionLog {
                 self.files.remove(&entry.name)?;
             }
         }
-        for (base, kind, entry) in kept {
+        for (base, kind, entry) in complete {
             let from = self.files.path(&entry.name);
             let to = file_path(&self.files.directory(), base, kind);
             self.files
@@ -210,16 +226,18 @@ impl PartitionLog {
     }
 
     /// Loads the segments, and returns the files that have no matching `.log` file.
-    // RENAME local found sizes_by_segment
     fn load_segments(&mut self, entries: &[Entry], now: Timestamp) -> Vec<(Offset, FileKind)> {
         let mut orphans = Vec::new();
-        let mut found: BTreeMap<Offset, FileSizes> = BTreeMap::new();
+        let mut sizes_by_segment: BTreeMap<Offset, FileSizes> = BTreeMap::new();
         for entry in entries.iter().filter(|entry| !entry.is_dir) {
             if let Some((base, kind)) = parse_file_name(&entry.name) {
-                found.entry(base).or_default().insert(kind, entry.len);
+                sizes_by_segment
+                    .entry(base)
+                    .or_default()
+                    .insert(kind, entry.len);
             }
         }
-        for (base, lengths) in found {
+        for (base, lengths) in sizes_by_segment {
             let Some(size) = lengths.get(&FileKind::Log).copied() else {
                 orphans.extend(lengths.keys().map(|kind| (base, *kind)));
                 continue;
@@ -246,28 +264,29 @@ impl PartitionLog {
 
     /// Opens a cleanly closed log, which ends at its recovery point. Returns `false` if the last
     /// segment contradicts the checkpoint, as after restoring a backup: the log must be recovered.
-    // RENAME local found actual_end
     fn open_clean(&mut self, recovery_point: Option<Offset>) -> Result<bool, LogError> {
         let Some(base) = self.segments.last().map(|last| last.base) else {
             self.log_end = recovery_point.unwrap_or(Offset::ZERO).max(self.log_start);
             self.recovery_point = self.log_end;
             return Ok(true);
         };
-        let damaged_end = self
+        let corrupt_end = self
             .corrupt_ranges
             .last()
-            .map_or(Offset::ZERO, |damage| damage.offsets.end);
-        let point = recovery_point.filter(|point| *point > base);
-        let found = match point {
-            Some(point) if self.snapshots_confirm_end(point) => Ok(point),
-            _ => self.find_end().map(|end| end.max(damaged_end)),
+            .map_or(Offset::ZERO, |range| range.offsets.end);
+        let checkpointed_end = recovery_point.filter(|checkpointed_end| *checkpointed_end > base);
+        let actual_end = match checkpointed_end {
+            Some(checkpointed_end) if self.snapshots_confirm_end(checkpointed_end) => {
+                Ok(checkpointed_end)
+            }
+            _ => self.find_end().map(|end| end.max(corrupt_end)),
         };
-        self.log_end = match (found, point) {
-            (Ok(end), Some(point)) if end != point => return Ok(false),
+        self.log_end = match (actual_end, checkpointed_end) {
+            (Ok(end), Some(checkpointed_end)) if end != checkpointed_end => return Ok(false),
             (Err(LogError::Inconsistent(_)), Some(_)) => return Ok(false),
-            (found, _) => found?,
+            (actual_end, _) => actual_end?,
         };
-        self.must_roll = damaged_end == self.log_end && !self.corrupt_ranges.is_empty();
+        self.must_roll = corrupt_end == self.log_end && !self.corrupt_ranges.is_empty();
         self.recovery_point = self.log_end;
         Ok(true)
     }
@@ -278,7 +297,7 @@ impl PartitionLog {
     /// Every clean close writes a snapshot at the log end offset. A restored backup would therefore
     /// have a snapshot at a different offset, so `end` must be the only one in the segment.
     fn snapshots_confirm_end(&self, end: Offset) -> bool {
-        let snapshots = self.found_snapshots.iter().flatten();
+        let snapshots = self.startup_snapshots.iter().flatten();
         self.segments.last().is_some_and(|last| {
             last.size > 0 && snapshots.filter(|offset| **offset > last.base).eq([&end])
         })
@@ -312,22 +331,24 @@ impl PartitionLog {
         let mut scan = HeaderScan::new(self.files.open(segment.base, FileKind::Log)?, segment.size);
         let mut end = segment.base;
         while position < segment.size.min(limit) {
-            if let Some(damage) = self.next_corrupt_range(segment.base, position)
-                && damage.bytes.contains(&position)
+            if let Some(range) = self.next_corrupt_range(segment.base, position)
+                && range.bytes.contains(&position)
             {
-                (position, end) = (damage.bytes.end, damage.offsets.end);
+                (position, end) = (range.bytes.end, range.offsets.end);
                 continue;
             }
-            let header = scan.read_at(position, segment.base, end)?.map_err(|bad| {
-                LogError::Inconsistent(format!(
-                    "{} at byte {} of {}, although the log was closed cleanly: delete the file \
+            let header = scan
+                .read_at(position, segment.base, end)?
+                .map_err(|invalid| {
+                    LogError::Inconsistent(format!(
+                        "{} at byte {} of {}, although the log was closed cleanly: delete the file \
                      .kafka_cleanshutdown from the log directory and start again, so that the log \
                      is recovered",
-                    bad.reason,
-                    bad.position,
-                    self.segment_name(index)
-                ))
-            })?;
+                        invalid.reason,
+                        invalid.position,
+                        self.segment_name(index)
+                    ))
+                })?;
             position += header.size_in_bytes() as u64;
             end = header.next_offset();
         }
@@ -359,7 +380,7 @@ impl PartitionLog {
             }
         }
         if let Some(segment) = self.segments.last_mut() {
-            segment.largest(&self.files)?;
+            segment.load_max_timestamp(&self.files)?;
             segment
                 .times
                 .last(|| self.files.open(segment.base, FileKind::TimeIndex))?;
@@ -380,7 +401,7 @@ impl PartitionLog {
         let Some(segment) = self
             .segments
             .get_mut(index)
-            .filter(|segment| segment.index_lost)
+            .filter(|segment| segment.needs_index_rebuild)
         else {
             return Ok(());
         };
@@ -390,10 +411,10 @@ impl PartitionLog {
         let mut scan = HeaderScan::new(self.files.open(base, FileKind::Log)?, size);
         let mut expected = base;
         while rebuilt.size < size {
-            if let Some(damage) = self.next_corrupt_range(base, rebuilt.size)
-                && damage.bytes.contains(&rebuilt.size)
+            if let Some(range) = self.next_corrupt_range(base, rebuilt.size)
+                && range.bytes.contains(&rebuilt.size)
             {
-                (rebuilt.size, expected) = (damage.bytes.end, damage.offsets.end);
+                (rebuilt.size, expected) = (range.bytes.end, range.offsets.end);
                 continue;
             }
             match scan.read_at(rebuilt.size, base, expected)? {
@@ -406,7 +427,7 @@ impl PartitionLog {
                 Err(_) => rebuilt.size = size,
             }
         }
-        rebuilt.index_time();
+        rebuilt.index_max_timestamp();
         for kind in [FileKind::OffsetIndex, FileKind::TimeIndex] {
             self.files.release(base, kind);
             self.files.remove(&file_name(base, kind))?;
@@ -415,7 +436,7 @@ impl PartitionLog {
         rebuilt.has_aborted = has_aborted;
         rebuilt.has_unflushed_aborted = has_unflushed;
         if let Some(segment) = self.segments.get_mut(index) {
-            rebuilt.appended = segment.appended;
+            rebuilt.last_append_time = segment.last_append_time;
             *segment = rebuilt;
         }
         Ok(())
@@ -423,8 +444,7 @@ impl PartitionLog {
 
     /// Restarts the log at its log start offset if that is above the log end offset. This happens
     /// when a crash loses the tail of the log after records were deleted.
-    // RENAME ensure_end_reaches_start reset_if_start_exceeds_end
-    fn ensure_end_reaches_start(&mut self, now: Now) -> Result<(), LogError> {
+    fn reset_if_start_exceeds_end(&mut self, now: Now) -> Result<(), LogError> {
         if self.log_start > self.log_end {
             let start = self.log_start;
             self.truncate_fully_and_start_at(start, now)?;
@@ -438,10 +458,3 @@ impl PartitionLog {
         Ok(())
     }
 }
-// RENAME all damage range
-// RENAME all known checkpointed
-// RENAME all damaged_end corrupt_end
-// RENAME all point checkpointed_end
-// RENAME all bad invalid
-// RENAME all dropped incomplete
-// RENAME all kept complete

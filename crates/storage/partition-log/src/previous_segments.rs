@@ -62,7 +62,7 @@ impl PartitionLog {
         while let Some(&base) = self.previous_segments.first()
             && *self.previous_segments.get(1).unwrap_or(&base) <= offset
         {
-            self.release_first_previous(&log_name(base, DELETED))?;
+            self.rename_first_previous(&log_name(base, DELETED))?;
             self.schedule_segment_removal(base, &[], now)?;
         }
         Ok(())
@@ -80,13 +80,12 @@ impl PartitionLog {
         );
         let offsets = first.zip(last).map(|(first, last)| *first..*last);
         while let Some(&base) = self.previous_segments.first() {
-            self.release_first_previous(&log_name(base, &format!(".{}{ORPHANED}", now.wall.0)))?;
+            self.rename_first_previous(&log_name(base, &format!(".{}{ORPHANED}", now.wall.0)))?;
         }
         Ok(offsets)
     }
 
-    // RENAME release_first_previous rename_first_previous
-    fn release_first_previous(&mut self, new_name: &str) -> Result<(), LogError> {
+    fn rename_first_previous(&mut self, new_name: &str) -> Result<(), LogError> {
         let base = self.previous_segments.remove(0);
         let from = self.files.path(&log_name(base, PREVIOUS));
         allow_missing(self.files.disk().rename(&from, &self.files.path(new_name)))

@@ -52,7 +52,7 @@ impl PositionCache {
         self.positions
             .iter()
             .rev()
-            .find(|mark| mark.offset == offset)
+            .find(|cached| cached.offset == offset)
             .copied()
     }
 
@@ -82,7 +82,7 @@ impl PartitionLog {
             return Err(self.out_of_range(from));
         }
         let up_to = request.up_to.min(self.log_end);
-        let nothing = |reached_end| {
+        let empty_outcome = |reached_end| {
             Ok(ReadOutcome {
                 records: Records::default(),
                 first_offset: from,
@@ -91,22 +91,22 @@ impl PartitionLog {
             })
         };
         if from >= up_to {
-            return nothing(true);
+            return empty_outcome(true);
         }
-        let Some(located) = self.locate(from)? else {
-            return nothing(true);
+        let Some(location) = self.locate(from)? else {
+            return empty_outcome(true);
         };
-        let first_offset = located.header.map_or(from, |header| header.base_offset);
+        let first_offset = location.header.map_or(from, |header| header.base_offset);
         if first_offset > from {
-            self.verify_gap(&located, from)?;
+            self.verify_gap(&location, from)?;
         }
         if first_offset >= up_to {
-            return nothing(true);
+            return empty_outcome(true);
         }
-        let outcome = self.read_spans(&located, first_offset, request)?;
+        let outcome = self.read_spans(&location, first_offset, request)?;
         // Skip the check for a tailing read at a cached position, which reads no headers.
-        if !outcome.reached_end && located.header.is_none() {
-            self.verify_gap(&located, from)?;
+        if !outcome.reached_end && location.header.is_none() {
+            self.verify_gap(&location, from)?;
         }
         Ok(outcome)
     }
@@ -114,14 +114,14 @@ impl PartitionLog {
     /// Collects whole batches across segments, starting at `location`.
     fn read_spans(
         &mut self,
-        located: &BatchLocation,
+        location: &BatchLocation,
         first_offset: Offset,
         request: &ReadRequest,
     ) -> Result<ReadOutcome, LogError> {
         let up_to = request.up_to.min(self.log_end);
         let mut cursor = Cursor {
-            segment: located.segment,
-            position: located.position,
+            segment: location.segment,
+            position: location.position,
             expected: first_offset,
         };
         let mut records = Records::default();
@@ -144,8 +144,8 @@ impl PartitionLog {
             reached_end = span.reached_end;
             let more =
                 cursor.position == size && cursor.expected < up_to && budget > 0 && span.len > 0;
-            let is_damaged = self.corrupt_range_at(cursor.expected).is_some();
-            if reached_end || !more || is_damaged || cursor.segment + 1 >= self.segments.len() {
+            let is_corrupt = self.corrupt_range_at(cursor.expected).is_some();
+            if reached_end || !more || is_corrupt || cursor.segment + 1 >= self.segments.len() {
                 break;
             }
             cursor = Cursor {
@@ -170,16 +170,16 @@ impl PartitionLog {
     /// Fails if a batch starts above `expected` and also overlaps the following batch or segment.
     /// That indicates a corrupt base offset, which the CRC does not cover; a reader would silently
     /// skip records.
-    fn verify_gap(&self, located: &BatchLocation, expected: Offset) -> Result<(), LogError> {
-        let header = self.header_of(located)?;
-        let Some(segment) = self.segments.get(located.segment) else {
+    fn verify_gap(&self, location: &BatchLocation, expected: Offset) -> Result<(), LogError> {
+        let header = self.header_of(location)?;
+        let Some(segment) = self.segments.get(location.segment) else {
             return Ok(());
         };
         if header.base_offset <= expected {
             return Ok(());
         }
-        let next = located.position + header.size_in_bytes() as u64;
-        let mut limit = self.segment_end(located.segment);
+        let next = location.position + header.size_in_bytes() as u64;
+        let mut limit = self.segment_end(location.segment);
         if next < segment.size {
             let file = self.files.open(segment.base, FileKind::Log)?;
             let following =
@@ -189,14 +189,14 @@ impl PartitionLog {
         if header.next_offset() <= limit {
             return Ok(());
         }
-        let bad = InvalidBytes {
-            position: located.position,
+        let invalid = InvalidBytes {
+            position: location.position,
             reason: format!(
                 "a batch ends at offset {}, but offset {limit} follows",
                 header.last_offset()
             ),
         };
-        Err(self.corruption_error(located.segment, expected, &bad))
+        Err(self.corruption_error(location.segment, expected, &invalid))
     }
 
     pub(crate) fn out_of_range(&self, offset: Offset) -> LogError {
@@ -260,23 +260,23 @@ impl PartitionLog {
             }
             Err(error) => return Err(error),
         };
-        let damage = self
+        let corrupt = self
             .next_corrupt_range(base, start)
-            .map(|damage| (damage.bytes.start, damage.offsets.start));
-        let (limit, limit_offset) = match damage {
+            .map(|corrupt| (corrupt.bytes.start, corrupt.offsets.start));
+        let (limit, limit_offset) = match corrupt {
             // The range of a lost segment has no bytes and is at the end of the file, so compare
             // offsets as well as positions.
-            Some(damage) if damage < (limit, limit_offset) => damage,
+            Some(corrupt) if corrupt < (limit, limit_offset) => corrupt,
             _ => (limit, limit_offset),
         };
-        let ends_here = limit_offset >= up_to;
+        let reaches_end = limit_offset >= up_to;
         if limit.saturating_sub(start) <= budget {
             cursor.position = limit;
             cursor.expected = limit_offset.max(cursor.expected);
             return Ok(Span {
                 start,
                 len: limit.saturating_sub(start),
-                reached_end: ends_here,
+                reached_end: reaches_end,
             });
         }
         self.advance_by_batches(cursor, (limit, limit_offset), budget, at_least_one)?;
@@ -323,7 +323,9 @@ impl PartitionLog {
                     (position, expected) = (start, cursor.expected);
                     continue;
                 }
-                Err(bad) => return Err(self.corruption_error(cursor.segment, expected, &bad)),
+                Err(invalid) => {
+                    return Err(self.corruption_error(cursor.segment, expected, &invalid));
+                }
             };
             if header.base_offset >= limit_offset {
                 if cursor.position == start && position > start {
@@ -359,16 +361,16 @@ impl PartitionLog {
         let Some(base) = self.segments.get(index).map(|segment| segment.base) else {
             return Ok((0, up_to));
         };
-        if let Some(mark) = self.positions.find(up_to)
-            && mark.segment == base
+        if let Some(cached) = self.positions.find(up_to)
+            && cached.segment == base
         {
-            return Ok((mark.position, up_to));
+            return Ok((cached.position, up_to));
         }
         let size = self.segments.get(index).map_or(0, |segment| segment.size);
         Ok(match self.locate_in(index, up_to)? {
-            Some(located) => {
-                self.positions.insert(up_to, base, located.position);
-                (located.position, up_to)
+            Some(location) => {
+                self.positions.insert(up_to, base, location.position);
+                (location.position, up_to)
             }
             None => (size, up_to),
         })
@@ -380,30 +382,30 @@ impl PartitionLog {
         if offset >= self.log_end {
             return Ok(None);
         }
-        if let Some(damage) = self.corrupt_range_at(offset) {
-            return Err(damage.error());
+        if let Some(corrupt) = self.corrupt_range_at(offset) {
+            return Err(corrupt.error());
         }
-        let Some(first) = self.segment_of(offset) else {
+        let Some(first) = self.segment_index_for(offset) else {
             return if self.segments.is_empty() {
                 Ok(None)
             } else {
                 self.locate_in(0, offset)
             };
         };
-        if let Some(mark) = self.positions.find(offset)
+        if let Some(cached) = self.positions.find(offset)
             && let Some(segment) = self.segments.get(first)
-            && segment.base == mark.segment
-            && mark.position < segment.size
+            && segment.base == cached.segment
+            && cached.position < segment.size
         {
             return Ok(Some(BatchLocation {
                 segment: first,
-                position: mark.position,
+                position: cached.position,
                 header: None,
             }));
         }
         for index in first..self.segments.len() {
-            if let Some(located) = self.locate_in(index, offset)? {
-                return Ok(Some(located));
+            if let Some(location) = self.locate_in(index, offset)? {
+                return Ok(Some(location));
             }
         }
         Ok(None)
@@ -411,7 +413,7 @@ impl PartitionLog {
 
     /// Returns the position of a batch at or before the one that contains `offset`.
     pub(crate) fn floor_position(&mut self, index: usize, offset: Offset) -> Result<u64, LogError> {
-        self.verified_index_lookup(index, |segment, files| segment.floor(files, offset))
+        self.verified_index_lookup(index, |segment, files| segment.floor_entry(files, offset))
     }
 
     /// Looks up a position in a segment's offset index. Indexes have no checksum and may contain
@@ -434,14 +436,14 @@ impl PartitionLog {
             if segment.size > 0 && position < segment.size {
                 let mut scan =
                     HeaderScan::new(self.files.open(segment.base, FileKind::Log)?, segment.size);
-                let found = scan.read_at(position, segment.base, segment.base)?;
-                if found
+                let header_result = scan.read_at(position, segment.base, segment.base)?;
+                if header_result
                     .is_ok_and(|header| segment.relative(header.last_offset()) == entry.relative)
                 {
                     return Ok(position);
                 }
             }
-            segment.index_lost = !is_retry;
+            segment.needs_index_rebuild = !is_retry;
         }
         Ok(0)
     }
@@ -467,28 +469,28 @@ impl PartitionLog {
         let mut expected = base;
         // Whether `expected` is exact, because the scan began at the segment start or has read the
         // previous batch.
-        let mut follows = position == 0;
+        let mut is_expected_exact = position == 0;
         let mut scan = HeaderScan::new(self.files.open(base, FileKind::Log)?, size);
         while position < size {
-            if let Some(damage) = self.next_corrupt_range(base, position)
-                && damage.bytes.contains(&position)
+            if let Some(corrupt) = self.next_corrupt_range(base, position)
+                && corrupt.bytes.contains(&position)
             {
-                (position, expected) = (damage.bytes.end, damage.offsets.end);
+                (position, expected) = (corrupt.bytes.end, corrupt.offsets.end);
                 continue;
             }
             let header = match scan.read_at(position, base, expected)? {
                 Ok(header) => header,
-                Err(bad) => return Err(self.corruption_error(index, expected, &bad)),
+                Err(invalid) => return Err(self.corruption_error(index, expected, &invalid)),
             };
             let next = position + header.size_in_bytes() as u64;
-            if follows && header.base_offset > expected && next < size {
+            if is_expected_exact && header.base_offset > expected && next < size {
                 // The CRC does not cover the base offset, so confirm the gap with the next batch.
                 let after = scan.read_at(next, base, header.next_offset())?;
-                if let Err(bad) = after {
-                    return Err(self.corruption_error(index, expected, &bad));
+                if let Err(invalid) = after {
+                    return Err(self.corruption_error(index, expected, &invalid));
                 }
             }
-            follows = true;
+            is_expected_exact = true;
             if header.last_offset() >= offset {
                 return Ok(Some(BatchLocation {
                     segment: index,
@@ -508,28 +510,28 @@ impl PartitionLog {
         if offset < self.log_start || offset > self.log_end {
             return Err(self.out_of_range(offset));
         }
-        let Some(located) = self.locate(offset)? else {
+        let Some(location) = self.locate(offset)? else {
             return Ok(None);
         };
-        match located.header {
+        match location.header {
             Some(header) => Ok(Some(header)),
-            None => self.header_of(&located).map(Some),
+            None => self.header_of(&location).map(Some),
         }
     }
 
-    pub(crate) fn header_of(&self, located: &BatchLocation) -> Result<BatchHeader, LogError> {
-        if let Some(header) = located.header {
+    pub(crate) fn header_of(&self, location: &BatchLocation) -> Result<BatchHeader, LogError> {
+        if let Some(header) = location.header {
             return Ok(header);
         }
-        let Some(segment) = self.segments.get(located.segment) else {
+        let Some(segment) = self.segments.get(location.segment) else {
             return Err(LogError::Inconsistent(
                 "no segment contains the batch".into(),
             ));
         };
         let file = self.files.open(segment.base, FileKind::Log)?;
         let mut scan = HeaderScan::new(file, segment.size);
-        scan.read_at(located.position, segment.base, segment.base)?
-            .map_err(|bad| self.corruption_error(located.segment, segment.base, &bad))
+        scan.read_at(location.position, segment.base, segment.base)?
+            .map_err(|invalid| self.corruption_error(location.segment, segment.base, &invalid))
     }
 }
 
@@ -557,12 +559,3 @@ impl Span {
         }
     }
 }
-// RENAME all damage corrupt
-// RENAME all is_damaged is_corrupt
-// RENAME all mark cached
-// RENAME all bad invalid
-// RENAME all located location
-// RENAME all nothing empty_outcome
-// RENAME all ends_here reaches_end
-// RENAME all found header_result
-// RENAME all follows is_expected_exact

@@ -32,7 +32,6 @@ use crate::state::{parse_marker, update_epochs, update_producers};
 use state::RecoveryState;
 
 /// Moves the scan to `position`, and returns the base offset and leader epoch of the batch there.
-// RENAME local found next_batch
 fn resume_scan_at(
     scan: &mut BatchScan,
     position: u64,
@@ -40,12 +39,12 @@ fn resume_scan_at(
     expected: Offset,
 ) -> Result<(Offset, LeaderEpoch), LogError> {
     scan.seek(position);
-    let found = match scan.next(base, expected)? {
+    let next_batch = match scan.next(base, expected)? {
         Some(Ok(batch)) => (batch.header().base_offset, batch.header().leader_epoch),
         _ => (expected.next(), LeaderEpoch::NONE),
     };
     scan.seek(position);
-    Ok(found)
+    Ok(next_batch)
 }
 
 /// How the scan of a segment ended.
@@ -82,19 +81,19 @@ impl PartitionLog {
         warm: bool,
     ) -> Result<Recovery, LogError> {
         self.recovery_point = recovery_point;
-        let (first, mut rebuilt) = self.begin_scan()?;
+        let (first, mut state) = self.begin_scan()?;
         let mut index = first;
         while index < self.segments.len() {
             if index > first {
-                self.snapshot_at_base(index, &rebuilt.producers)?;
+                self.write_snapshot_at_base(index, &state.producers)?;
             }
-            let mut end = self.scan_segment(index, warm, &mut rebuilt)?;
+            let mut end = self.scan_segment(index, warm, &mut state)?;
             if !warm && matches!(end, ScanEnd::Complete) {
-                end = self.check_segment_gap(index, &mut rebuilt.recovery);
+                end = self.check_segment_gap(index, &mut state.recovery);
             }
             let is_last = index + 1 >= self.segments.len();
             if let Some(sealed) = self.segments.get_mut(index).filter(|_| !is_last) {
-                sealed.index_time();
+                sealed.index_max_timestamp();
                 sealed.save_indexes(&self.files)?;
             }
             index += 1;
@@ -107,7 +106,7 @@ impl PartitionLog {
         if !self.corrupt_ranges.is_empty() {
             self.save_corrupt_ranges()?;
         }
-        self.finish(rebuilt)
+        self.finish_recovery(state)
     }
 
     /// Returns the index of the first segment to scan, and the state derived from the segments
@@ -116,23 +115,22 @@ impl PartitionLog {
     /// Deriving that state may read batches below the recovery point. If they are corrupt, their
     /// segment is scanned too, because only a scan can delimit the corruption and continue after
     /// it.
-    // RENAME local damaged corrupt_index
     fn begin_scan(&mut self) -> Result<(usize, RecoveryState), LogError> {
-        let mut first = self.segment_of(self.recovery_point).unwrap_or(0);
+        let mut first = self.segment_index_for(self.recovery_point).unwrap_or(0);
         loop {
             let segment = self.segments.get(first);
             let base = segment.map_or(self.log_start, |segment| segment.base);
             self.log_end = base;
             // The scan detects the corrupt ranges in these segments again.
-            self.corrupt_ranges.retain(|damage| damage.segment < base);
-            match self.state_below(base) {
-                Ok(rebuilt) => {
+            self.corrupt_ranges.retain(|range| range.segment < base);
+            match self.load_state_below(base) {
+                Ok(state) => {
                     self.remove_snapshots_from(base.next())?;
-                    return Ok((first, rebuilt));
+                    return Ok((first, state));
                 }
                 Err(LogError::Corrupt { offsets, .. }) if first > 0 => {
-                    let damaged = self.segment_of(offsets.start).unwrap_or(0);
-                    first = damaged.min(first - 1);
+                    let corrupt_index = self.segment_index_for(offsets.start).unwrap_or(0);
+                    first = corrupt_index.min(first - 1);
                 }
                 Err(error) => return Err(error),
             }
@@ -140,9 +138,8 @@ impl PartitionLog {
     }
 
     /// Loads the leader epochs and the producer state as of offset `base`.
-    // RENAME state_below load_state_below
-    fn state_below(&mut self, base: Offset) -> Result<RecoveryState, LogError> {
-        let written = self.read_epoch_checkpoint()?.unwrap_or_default();
+    fn load_state_below(&mut self, base: Offset) -> Result<RecoveryState, LogError> {
+        let checkpointed = self.read_epoch_checkpoint()?.unwrap_or_default();
         let epochs = self.read_epochs(base)?;
         let producers = self.read_producers(base)?;
         let recovery = Recovery {
@@ -151,25 +148,27 @@ impl PartitionLog {
         };
         Ok(RecoveryState {
             epochs,
-            checkpointed_epochs: written,
+            checkpointed_epochs: checkpointed,
             producers,
             gap: None,
             recovery,
         })
     }
 
-    // RENAME local written result
-    // RENAME snapshot_at_base write_snapshot_at_base
-    fn snapshot_at_base(&mut self, index: usize, producers: &Producers) -> Result<(), LogError> {
+    fn write_snapshot_at_base(
+        &mut self,
+        index: usize,
+        producers: &Producers,
+    ) -> Result<(), LogError> {
         let base = self
             .segments
             .get(index)
             .map_or(self.log_end, |segment| segment.base);
         if self.log_end == base {
             self.producers = Some(Box::new(producers.clone()));
-            let written = self.write_snapshot();
+            let result = self.write_snapshot();
             self.producers = None;
-            written?;
+            result?;
         }
         Ok(())
     }
@@ -178,7 +177,7 @@ impl PartitionLog {
         &mut self,
         index: usize,
         warm: bool,
-        rebuilt: &mut RecoveryState,
+        state: &mut RecoveryState,
     ) -> Result<ScanEnd, LogError> {
         let config = Arc::clone(&self.config);
         let Some(segment) = self.segments.get_mut(index) else {
@@ -195,21 +194,21 @@ impl PartitionLog {
         }
         segment.reset(&self.files)?;
         self.log_end = base;
-        rebuilt.gap = None;
+        state.gap = None;
         let file = self.files.open(base, FileKind::Log)?;
         let len = file.len().context(|| "reading a segment".into())?;
         let mut scan = BatchScan::new(file, 0, len);
         while let Some(next) = scan.next(base, self.log_end)? {
-            let placed = match next {
-                Ok(batch) => self.check_header(index, batch, &scan, warm, rebuilt)?,
-                bad => bad,
+            let checked = match next {
+                Ok(batch) => self.check_header(index, batch, &scan, warm, state)?,
+                invalid => invalid,
             };
-            let batch = match placed {
+            let batch = match checked {
                 Ok(batch) => batch,
-                Err(bad) => {
-                    scan.seek(bad.position);
+                Err(invalid) => {
+                    scan.seek(invalid.position);
                     if let Some(end) =
-                        self.handle_invalid_bytes(index, &bad, &mut scan, len, warm, rebuilt)?
+                        self.handle_invalid_bytes(index, &invalid, &mut scan, len, warm, state)?
                     {
                         return Ok(end);
                     }
@@ -219,20 +218,19 @@ impl PartitionLog {
             let header = batch.header();
             let position = self.segments.get(index).map_or(0, |segment| segment.size);
             // Legacy messages have no leader epoch.
-            let is_left_over =
-                !batch.is_old_format() && self.is_stale_batch(header, &rebuilt.epochs);
-            if !warm && is_left_over {
-                self.truncate_recovered_segment(index, position, len, rebuilt)?;
+            let is_stale = !batch.is_old_format() && self.is_stale_batch(header, &state.epochs);
+            if !warm && is_stale {
+                self.truncate_recovered_segment(index, position, len, state)?;
                 return Ok(ScanEnd::Truncated);
             }
             if self.overlaps_next_segment(index, header) {
-                if self.next_is_newer(index + 1, header.leader_epoch)? {
-                    self.truncate_recovered_segment(index, position, len, rebuilt)?;
+                if self.starts_with_newer_epoch(index + 1, header.leader_epoch)? {
+                    self.truncate_recovered_segment(index, position, len, state)?;
                     return Ok(ScanEnd::Complete);
                 }
                 self.drop_segments_from(index + 1)?;
             }
-            self.apply_recovered_batch(index, &batch, &config, rebuilt)?;
+            self.apply_recovered_batch(index, &batch, &config, state)?;
         }
         Ok(ScanEnd::Complete)
     }
@@ -243,18 +241,18 @@ impl PartitionLog {
         index: usize,
         batch: &Batch,
         config: &LogConfig,
-        rebuilt: &mut RecoveryState,
+        state: &mut RecoveryState,
     ) -> Result<(), LogError> {
         let header = batch.header();
         let has_gap = header.base_offset > self.log_end;
-        let may_have_holes = has_gap && self.may_have_gaps();
-        if may_have_holes {
+        let is_compaction_gap = has_gap && self.may_have_gaps();
+        if is_compaction_gap {
             // Only the checkpoint knows about epochs whose batches were all removed by compaction.
-            rebuilt.restore_epochs_within(&(self.log_end..header.base_offset), header.leader_epoch);
+            state.restore_epochs_within(&(self.log_end..header.base_offset), header.leader_epoch);
         }
         if let Some(segment) = self.segments.get_mut(index) {
-            if has_gap && !may_have_holes {
-                rebuilt.gap.get_or_insert(CorruptRange {
+            if has_gap && !is_compaction_gap {
+                state.gap.get_or_insert(CorruptRange {
                     offsets: self.log_end..header.base_offset,
                     segment: segment.base,
                     bytes: segment.size..segment.size,
@@ -262,7 +260,7 @@ impl PartitionLog {
             }
             segment.index_batch(header, config);
         }
-        update_epochs(&mut rebuilt.epochs, header);
+        update_epochs(&mut state.epochs, header);
         self.log_end = header.next_offset();
         if header.has_producer() {
             let marker = if header.is_control() {
@@ -270,7 +268,7 @@ impl PartitionLog {
             } else {
                 None
             };
-            if let Some(aborted) = update_producers(&mut rebuilt.producers, header, marker) {
+            if let Some(aborted) = update_producers(&mut state.producers, header, marker) {
                 self.write_aborted(&aborted)?;
             }
         }
@@ -284,14 +282,14 @@ impl PartitionLog {
         let Some(next) = self.segments.get(index + 1).map(|next| next.base) else {
             return ScanEnd::Complete;
         };
-        let (from, point) = (self.log_end, self.recovery_point);
+        let (from, recovery_point) = (self.log_end, self.recovery_point);
         if from >= next {
             return ScanEnd::Complete;
         }
         if self.is_cleaned_to(next) {
             return ScanEnd::Complete;
         }
-        if from >= point {
+        if from >= recovery_point {
             recovery.truncated_at.get_or_insert(from);
             return ScanEnd::Truncated;
         }
@@ -312,39 +310,39 @@ impl PartitionLog {
     fn handle_invalid_bytes(
         &mut self,
         index: usize,
-        bad: &InvalidBytes,
+        invalid: &InvalidBytes,
         scan: &mut BatchScan,
         len: u64,
         warm: bool,
-        rebuilt: &mut RecoveryState,
+        state: &mut RecoveryState,
     ) -> Result<Option<ScanEnd>, LogError> {
-        let (base, from) = (self.base_of(index), self.log_end);
-        match self.choose_action(index, scan, warm, rebuilt.gap.as_ref())? {
+        let (base, from) = (self.segment_base(index), self.log_end);
+        match self.choose_action(index, scan, warm, state.gap.as_ref())? {
             RecoveryAction::SkipTo(position) => {
                 let (next, epoch) = resume_scan_at(scan, position, base, from)?;
                 self.corrupt_ranges.push(CorruptRange {
                     offsets: from..next,
                     segment: base,
-                    bytes: bad.position..position,
+                    bytes: invalid.position..position,
                 });
-                rebuilt.restore_epochs_within(&(from..next), epoch);
-                self.set_size(index, position);
+                state.restore_epochs_within(&(from..next), epoch);
+                self.set_segment_size(index, position);
                 self.log_end = next;
                 Ok(None)
             }
             RecoveryAction::SkipRest(end) if end == from => {
                 // No offsets are missing, so these bytes are not part of the log.
-                self.truncate_recovered_segment(index, bad.position, len, rebuilt)?;
+                self.truncate_recovered_segment(index, invalid.position, len, state)?;
                 Ok(Some(ScanEnd::Complete))
             }
             RecoveryAction::SkipRest(end) => {
                 self.corrupt_ranges.push(CorruptRange {
                     offsets: from..end,
                     segment: base,
-                    bytes: bad.position..len,
+                    bytes: invalid.position..len,
                 });
-                rebuilt.restore_epochs_within(&(from..end), LeaderEpoch(i32::MAX));
-                self.set_size(index, len);
+                state.restore_epochs_within(&(from..end), LeaderEpoch(i32::MAX));
+                self.set_segment_size(index, len);
                 self.log_end = end;
                 self.must_roll = index + 1 == self.segments.len();
                 Ok(Some(ScanEnd::Complete))
@@ -352,16 +350,16 @@ impl PartitionLog {
             RecoveryAction::ExtendToPosition(first, position) => {
                 let (next, epoch) = resume_scan_at(scan, position, base, from)?;
                 if next > from {
-                    rebuilt.reset_epochs_within(&(first.offsets.start..next), epoch);
+                    state.reset_epochs_within(&(first.offsets.start..next), epoch);
                 }
                 self.extend_corrupt_range(index, first, position, next)?;
-                rebuilt.gap = None;
+                state.gap = None;
                 Ok(None)
             }
             RecoveryAction::ExtendToOffset(first, end) => {
-                rebuilt.reset_epochs_within(&(first.offsets.start..end), LeaderEpoch(i32::MAX));
+                state.reset_epochs_within(&(first.offsets.start..end), LeaderEpoch(i32::MAX));
                 self.extend_corrupt_range(index, first, len, end)?;
-                rebuilt.gap = None;
+                state.gap = None;
                 self.must_roll = index + 1 == self.segments.len();
                 Ok(Some(ScanEnd::Complete))
             }
@@ -371,7 +369,7 @@ impl PartitionLog {
                 Ok(Some(ScanEnd::Complete))
             }
             RecoveryAction::Truncate => {
-                self.truncate_recovered_segment(index, bad.position, len, rebuilt)?;
+                self.truncate_recovered_segment(index, invalid.position, len, state)?;
                 Ok(Some(ScanEnd::Truncated))
             }
         }
@@ -396,7 +394,7 @@ impl PartitionLog {
             bytes: first.bytes.start..position,
             ..first
         });
-        self.set_size(index, position);
+        self.set_segment_size(index, position);
         Ok(())
     }
 
@@ -419,8 +417,7 @@ impl PartitionLog {
     /// Returns whether the segment at `index` starts with a leader epoch above `epoch`. Two
     /// segments overlap if a crash undid part of a truncation, and the higher epoch identifies the
     /// more recent data.
-    // RENAME next_is_newer starts_with_newer_epoch
-    fn next_is_newer(&self, index: usize, epoch: LeaderEpoch) -> Result<bool, LogError> {
+    fn starts_with_newer_epoch(&self, index: usize, epoch: LeaderEpoch) -> Result<bool, LogError> {
         let Some(next) = self.segments.get(index) else {
             return Ok(false);
         };
@@ -434,18 +431,15 @@ impl PartitionLog {
         index: usize,
         position: u64,
         len: u64,
-        rebuilt: &mut RecoveryState,
+        state: &mut RecoveryState,
     ) -> Result<(), LogError> {
         self.truncate_log_file(index, position, self.log_end)?;
-        rebuilt.recovery.truncated_bytes += len - position;
-        rebuilt.recovery.truncated_at.get_or_insert(self.log_end);
+        state.recovery.truncated_bytes += len - position;
+        state.recovery.truncated_at.get_or_insert(self.log_end);
         Ok(())
     }
 
     /// Chooses the action for the invalid bytes at the scan's position.
-    // RENAME local found next_valid
-    // RENAME local damaged segment_ranges
-    // RENAME local first first_corrupt
     fn choose_action(
         &self,
         index: usize,
@@ -454,24 +448,27 @@ impl PartitionLog {
         gap: Option<&CorruptRange>,
     ) -> Result<RecoveryAction, LogError> {
         let expected = self.log_end;
-        let base = self.base_of(index);
+        let base = self.segment_base(index);
         let was_flushed = expected < self.recovery_point;
-        let must_be_there = was_flushed || warm;
-        let found = match must_be_there {
+        let was_written = was_flushed || warm;
+        let next_valid = match was_written {
             true => scan.find_next_valid(base, expected)?,
             false => None,
         };
         // Batches after a corrupt range may have been written to the wrong position, even if their
         // offsets are in order.
-        let damaged = self.corrupt_ranges.iter();
-        let damaged = damaged.filter(|damage| damage.segment == base);
-        let first = damaged.chain(gap).min_by_key(|it| it.offsets.start);
-        if let Some(first) = first
-            && let Some(position) = scan.find_continuation(expected, base, found)?
+        let segment_ranges = self.corrupt_ranges.iter();
+        let segment_ranges = segment_ranges.filter(|range| range.segment == base);
+        let first_corrupt = segment_ranges.chain(gap).min_by_key(|it| it.offsets.start);
+        if let Some(first_corrupt) = first_corrupt
+            && let Some(position) = scan.find_continuation(expected, base, next_valid)?
         {
-            return Ok(RecoveryAction::ExtendToPosition(first.clone(), position));
+            return Ok(RecoveryAction::ExtendToPosition(
+                first_corrupt.clone(),
+                position,
+            ));
         }
-        let next = self.segments.get(index + 1).filter(|_| must_be_there);
+        let next = self.segments.get(index + 1).filter(|_| was_written);
         let end = match next {
             Some(next) if warm || next.base <= self.recovery_point => Some(next.base.max(expected)),
             _ => was_flushed.then_some(self.recovery_point),
@@ -479,37 +476,35 @@ impl PartitionLog {
         // An earlier offset gap may mean that a misdirected write overwrote the missing batches
         // with valid ones. Assume so if the offsets scanned since the gap appear again here, or if
         // the file has more bytes but no more offsets are expected.
-        if let (Some(gap), Some(first)) = (gap, first)
-            && let Some(end) = end.or(must_be_there.then_some(expected))
-            && (found.is_none() && end == expected
-                || scan.has_earlier_offsets_ahead(base, gap.offsets.start..expected, found)?)
+        if let (Some(gap), Some(first_corrupt)) = (gap, first_corrupt)
+            && let Some(end) = end.or(was_written.then_some(expected))
+            && (next_valid.is_none() && end == expected
+                || scan.has_earlier_offsets_ahead(base, gap.offsets.start..expected, next_valid)?)
         {
-            return Ok(match found {
-                Some(position) => RecoveryAction::ExtendToPosition(first.clone(), position),
-                None => RecoveryAction::ExtendToOffset(first.clone(), end),
+            return Ok(match next_valid {
+                Some(position) => RecoveryAction::ExtendToPosition(first_corrupt.clone(), position),
+                None => RecoveryAction::ExtendToOffset(first_corrupt.clone(), end),
             });
         }
-        Ok(match (found, end, first) {
+        Ok(match (next_valid, end, first_corrupt) {
             (Some(position), ..) => RecoveryAction::SkipTo(position),
             (None, Some(end), _) => RecoveryAction::SkipRest(end),
             // No flushed offsets are missing, so this is normally a torn tail. If the bytes cannot
             // stem from a torn write, the preceding batches are misplaced instead.
-            (None, None, Some(first)) if !scan.may_be_torn_at(expected)? => {
-                RecoveryAction::ExtendToSegmentEnd(first.clone())
+            (None, None, Some(first_corrupt)) if !scan.may_be_torn_at(expected)? => {
+                RecoveryAction::ExtendToSegmentEnd(first_corrupt.clone())
             }
             _ => RecoveryAction::Truncate,
         })
     }
 
     /// Returns a segment's base offset, or the log end offset if `index` is out of range.
-    // RENAME base_of segment_base
-    pub(crate) fn base_of(&self, index: usize) -> Offset {
+    pub(crate) fn segment_base(&self, index: usize) -> Offset {
         let segment = self.segments.get(index);
         segment.map_or(self.log_end, |segment| segment.base)
     }
 
-    // RENAME set_size set_segment_size
-    fn set_size(&mut self, index: usize, size: u64) {
+    fn set_segment_size(&mut self, index: usize, size: u64) {
         if let Some(segment) = self.segments.get_mut(index) {
             segment.size = size;
         }
@@ -554,42 +549,31 @@ impl PartitionLog {
     /// Flushes the rebuilt transaction indexes. A later flush might skip them, because their
     /// segments may already be entirely below the recovery point.
     fn flush_transaction_indexes(&mut self) -> Result<(), LogError> {
-        let mut is_any = false;
+        let mut has_flushed = false;
         for segment in &mut self.segments {
             if std::mem::take(&mut segment.has_unflushed_aborted) {
                 let file = self.files.open(segment.base, FileKind::TransactionIndex)?;
                 file.sync_data()
                     .context(|| "flushing a transaction index".into())?;
-                is_any = true;
+                has_flushed = true;
             }
         }
-        if is_any {
+        if has_flushed {
             self.files.sync_directory()?;
         }
         Ok(())
     }
 
-    // RENAME finish finish_recovery
-    fn finish(&mut self, mut rebuilt: RecoveryState) -> Result<Recovery, LogError> {
+    fn finish_recovery(&mut self, mut state: RecoveryState) -> Result<Recovery, LogError> {
         self.flush_transaction_indexes()?;
-        rebuilt.epochs.truncate_from_start(self.log_start);
-        self.epochs = Some(Box::new(rebuilt.epochs));
+        state.epochs.truncate_from_start(self.log_start);
+        self.epochs = Some(Box::new(state.epochs));
         self.epochs_unsaved = true;
-        rebuilt.producers.on_log_start(self.log_start);
-        self.producers = Some(Box::new(rebuilt.producers));
+        state.producers.on_log_start(self.log_start);
+        self.producers = Some(Box::new(state.producers));
         self.recovery_point = self.recovery_point.min(self.log_end);
         self.flush.directory_changed = true;
-        rebuilt.recovery.corrupt_ranges = self.corrupt_ranges();
-        Ok(rebuilt.recovery)
+        state.recovery.corrupt_ranges = self.corrupt_ranges();
+        Ok(state.recovery)
     }
 }
-// RENAME all damage range
-// RENAME all bad invalid
-// RENAME all rebuilt state
-// RENAME all placed checked
-// RENAME all is_left_over is_stale
-// RENAME all must_be_there was_written
-// RENAME all is_any has_flushed
-// RENAME all may_have_holes is_compaction_gap
-// RENAME all point recovery_point
-// RENAME all written checkpointed

@@ -29,11 +29,19 @@ impl Removal {
 impl PartitionLog {
     /// Takes the dropped segments whose delay has passed.
     pub fn take_removal(&mut self, now: Instant) -> Removal {
-        let count = self.dropped.iter().take_while(|it| it.0 <= now).count();
+        let count = self
+            .segments_pending_removal
+            .iter()
+            .take_while(|it| it.0 <= now)
+            .count();
         Removal {
             files: self.files.clone(),
-            bases: self.dropped.drain(..count).map(|(_, base)| base).collect(),
-            next_due: self.dropped.front().map(|(due, _)| *due),
+            bases: self
+                .segments_pending_removal
+                .drain(..count)
+                .map(|(_, base)| base)
+                .collect(),
+            next_due: self.segments_pending_removal.front().map(|(due, _)| *due),
         }
     }
 }

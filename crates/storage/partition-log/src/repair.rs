@@ -50,67 +50,67 @@ impl PartitionLog {
     /// Fails with [`LogError::InvalidBatch`] and writes nothing if the batches have the wrong
     /// leader epoch or size, an offset gap or an invalid CRC.
     pub fn repair(&mut self, from: Offset, batches: &[Batch]) -> Result<Repair, LogError> {
-        let Some(damage) = self
+        let Some(corrupt) = self
             .corrupt_ranges
             .iter()
-            .find(|damage| damage.offsets.start == from)
+            .find(|corrupt| corrupt.offsets.start == from)
             .cloned()
         else {
             return Err(invalid_replacement(format!(
                 "no damaged range begins at offset {from}"
             )));
         };
-        let whole = batches
+        let in_range = batches
             .iter()
-            .filter(|batch| damage.offsets.contains(&batch.header().base_offset));
-        let batches: Vec<&Batch> = whole.collect();
-        let end = self.check_replacement(&damage.offsets, &batches)?;
+            .filter(|batch| corrupt.offsets.contains(&batch.header().base_offset));
+        let batches: Vec<&Batch> = in_range.collect();
+        let end = self.check_replacement(&corrupt.offsets, &batches)?;
         let len: u64 = batches.iter().map(|batch| batch.bytes().len() as u64).sum();
-        let damage = self.make_room_for(damage, len)?;
-        let written = damage.bytes.start..damage.bytes.start + len;
-        let fits = match end == damage.offsets.end {
-            true => written.end == damage.bytes.end,
-            false => written.end < damage.bytes.end,
+        let corrupt = self.make_room_for_repair(corrupt, len)?;
+        let written = corrupt.bytes.start..corrupt.bytes.start + len;
+        let fits = match end == corrupt.offsets.end {
+            true => written.end == corrupt.bytes.end,
+            false => written.end < corrupt.bytes.end,
         };
         // Check this before widening: compaction explains the mismatch, and its gaps are not
         // corruption.
-        let is_exact = fits && end == damage.offsets.end;
+        let is_exact = fits && end == corrupt.offsets.end;
         if !is_exact && self.may_be_compacted_differently(from..end, &batches) {
             return Err(invalid_replacement(format!(
                 "offsets {from} to {end} are compacted differently on the other replica"
             )));
         }
-        let is_rest = self.is_segment_tail(&damage);
+        let is_tail = self.is_segment_tail(&corrupt);
         // A missing tail is no reason to suspect the preceding batch.
-        let is_lost = is_rest && damage.bytes.is_empty();
-        if !fits && !is_lost && self.widen(&damage)? {
+        let is_missing_tail = is_tail && corrupt.bytes.is_empty();
+        if !fits && !is_missing_tail && self.widen_corrupt_range(&corrupt)? {
             return Err(invalid_replacement(format!(
                 "offsets {from} to {end} take {len} bytes on the other replica: the records next \
                  to them are damaged too"
             )));
         }
-        if !fits && !is_rest {
+        if !fits && !is_tail {
             return Err(invalid_replacement(format!(
                 "offsets {} to {} take {len} bytes on the other replica, but {} bytes are damaged \
                  here: move the directory {} away and restart this broker, which then copies the \
                  whole replica",
                 from,
                 end,
-                damage.bytes.end - damage.bytes.start,
+                corrupt.bytes.end - corrupt.bytes.start,
                 self.path().display()
             )));
         }
-        let file = self.files.open(damage.segment, FileKind::Log)?;
+        let file = self.files.open(corrupt.segment, FileKind::Log)?;
         let parts: Vec<&[u8]> = batches.iter().map(|batch| batch.bytes().as_ref()).collect();
         file.write_all_at(&parts, written.start)
             .context(|| format!("repairing {}", self.path().display()))?;
-        if is_rest && end == damage.offsets.end {
-            self.end_segment_at(&damage, &*file, written.end)?;
+        if is_tail && end == corrupt.offsets.end {
+            self.end_segment_at(&corrupt, &*file, written.end)?;
         }
         Ok(Repair {
             file,
             offsets: from..end,
-            segment: damage.segment,
+            segment: corrupt.segment,
             bytes: written,
         })
     }
@@ -127,34 +127,34 @@ impl PartitionLog {
     /// Returns whether a corrupt range extends to the end of its segment. Its size then need not
     /// match the replacement, because the file may have lost its tail or may end with unflushed
     /// garbage.
-    fn is_segment_tail(&self, damage: &CorruptRange) -> bool {
-        let found = self.segment_at(damage.segment);
-        found.is_some_and(|(index, segment)| {
-            damage.bytes.end == segment.size
-                && (damage.bytes.is_empty() || damage.offsets.end == self.segment_end(index))
+    fn is_segment_tail(&self, corrupt: &CorruptRange) -> bool {
+        let indexed_segment = self.segment_at(corrupt.segment);
+        indexed_segment.is_some_and(|(index, segment)| {
+            corrupt.bytes.end == segment.size
+                && (corrupt.bytes.is_empty() || corrupt.offsets.end == self.segment_end(index))
         })
     }
 
     /// Truncates a segment after its repaired last batch.
     fn end_segment_at(
         &mut self,
-        damage: &CorruptRange,
+        corrupt: &CorruptRange,
         file: &dyn File,
         end: u64,
     ) -> Result<(), LogError> {
-        if end >= damage.bytes.end {
+        if end >= corrupt.bytes.end {
             return Ok(());
         }
         file.set_len(end)
             .context(|| format!("repairing {}", self.path().display()))?;
         for segment in &mut self.segments {
-            if segment.base == damage.segment {
+            if segment.base == corrupt.segment {
                 segment.size = end;
             }
         }
-        for known in &mut self.corrupt_ranges {
-            if known == damage {
-                known.bytes.end = end;
+        for existing in &mut self.corrupt_ranges {
+            if existing == corrupt {
+                existing.bytes.end = end;
             }
         }
         Ok(())
@@ -165,24 +165,24 @@ impl PartitionLog {
     ///
     /// The range is extended forward to the next corrupt range or offset gap in the segment. If
     /// there is none, it is extended backward to the previous gap, or by one batch.
-    // RENAME widen widen_corrupt_range
-    fn widen(&mut self, damage: &CorruptRange) -> Result<bool, LogError> {
-        let Some(mut wider) = self.widen_forward(damage)? else {
+    fn widen_corrupt_range(&mut self, corrupt: &CorruptRange) -> Result<bool, LogError> {
+        let Some(mut wider) = self.widen_forward(corrupt)? else {
             return Ok(false);
         };
-        if wider == *damage {
-            let Some(start) = self.widen_backward(damage)? else {
+        if wider == *corrupt {
+            let Some(start) = self.widen_backward(corrupt)? else {
                 return Ok(false);
             };
             (wider.bytes.start, wider.offsets.start) = start;
         }
-        let within = |it: &CorruptRange| {
+        let is_covered = |it: &CorruptRange| {
             it.segment == wider.segment && wider.offsets.contains(&it.offsets.start)
         };
-        self.corrupt_ranges.retain(|it| !within(it) && it != damage);
+        self.corrupt_ranges
+            .retain(|it| !is_covered(it) && it != corrupt);
         self.corrupt_ranges.push(wider);
         self.corrupt_ranges
-            .sort_by_key(|damage| damage.offsets.start);
+            .sort_by_key(|corrupt| corrupt.offsets.start);
         self.positions.clear();
         self.save_corrupt_ranges()?;
         Ok(true)
@@ -190,14 +190,13 @@ impl PartitionLog {
 
     /// Returns the range extended to the next corrupt range or offset gap. Returns it unchanged if
     /// the rest of the segment is in order, and `None` if unknown corruption prevents a decision.
-    // RENAME local place end_position
-    fn widen_forward(&self, damage: &CorruptRange) -> Result<Option<CorruptRange>, LogError> {
-        let Some((index, segment)) = self.segment_at(damage.segment) else {
+    fn widen_forward(&self, corrupt: &CorruptRange) -> Result<Option<CorruptRange>, LogError> {
+        let Some((index, segment)) = self.segment_at(corrupt.segment) else {
             return Ok(None);
         };
         let mut scan = HeaderScan::new(self.files.open(segment.base, FileKind::Log)?, segment.size);
-        let (mut position, mut expected) = (damage.bytes.end, damage.offsets.end);
-        let (place, end) = loop {
+        let (mut position, mut expected) = (corrupt.bytes.end, corrupt.offsets.end);
+        let (end_position, end) = loop {
             if let Some(next) = self.next_corrupt_range(segment.base, position)
                 && next.bytes.contains(&position)
             {
@@ -222,9 +221,9 @@ impl PartitionLog {
             position += header.size_in_bytes() as u64;
             expected = header.next_offset();
         };
-        let mut wider = damage.clone();
+        let mut wider = corrupt.clone();
         if end > expected {
-            (wider.bytes.end, wider.offsets.end) = (place, end);
+            (wider.bytes.end, wider.offsets.end) = (end_position, end);
         }
         Ok(Some(wider))
     }
@@ -235,13 +234,13 @@ impl PartitionLog {
     /// The preceding batch may be corrupt despite a valid CRC: the CRC does not cover its first
     /// bytes, so the rest may belong to another batch. If the range already starts with a valid
     /// batch, it has been extended this way before and is not extended again.
-    fn widen_backward(&self, damage: &CorruptRange) -> Result<Option<(u64, Offset)>, LogError> {
-        let base = damage.segment;
+    fn widen_backward(&self, corrupt: &CorruptRange) -> Result<Option<(u64, Offset)>, LogError> {
+        let base = corrupt.segment;
         let file = self.files.open(base, FileKind::Log)?;
-        let mut scan = HeaderScan::new(file, damage.bytes.start);
+        let mut scan = HeaderScan::new(file, corrupt.bytes.start);
         let (mut position, mut expected) = (0, base);
         let (mut missing, mut last) = (None, None);
-        while position < damage.bytes.start {
+        while position < corrupt.bytes.start {
             if let Some(before) = self.next_corrupt_range(base, position)
                 && before.bytes.contains(&position)
             {
@@ -260,19 +259,19 @@ impl PartitionLog {
             expected = header.next_offset();
         }
         Ok(match missing {
-            None if !self.starts_with_valid_batch(damage)? => last,
+            None if !self.starts_with_valid_batch(corrupt)? => last,
             missing => missing,
         })
     }
 
     /// Returns whether a corrupt range starts with a valid batch that has the expected base offset.
-    fn starts_with_valid_batch(&self, damage: &CorruptRange) -> Result<bool, LogError> {
-        let Range { start, end } = damage.bytes;
-        let file = self.files.open(damage.segment, FileKind::Log)?;
+    fn starts_with_valid_batch(&self, corrupt: &CorruptRange) -> Result<bool, LogError> {
+        let Range { start, end } = corrupt.bytes;
+        let file = self.files.open(corrupt.segment, FileKind::Log)?;
         let len = file.len().context(|| "reading a segment".into())?;
         let scan = BatchScan::new(file, start, end.min(len).max(start));
-        let first = scan.peek(damage.segment, damage.offsets.start)?;
-        Ok(first.is_some_and(|first| first.base_offset == damage.offsets.start))
+        let first = scan.peek(corrupt.segment, corrupt.offsets.start)?;
+        Ok(first.is_some_and(|first| first.base_offset == corrupt.offsets.start))
     }
 
     /// Checks that `batches` are a plausible replacement for `range`, and returns their end offset.
@@ -292,9 +291,9 @@ impl PartitionLog {
             batch
                 .verify_crc()
                 .map_err(|error| invalid_replacement(error.to_string()))?;
-            let follows =
+            let is_in_order =
                 header.base_offset == expected || (compacted && header.base_offset > expected);
-            if !follows || header.last_offset() >= range.end || header.last_offset_delta < 0 {
+            if !is_in_order || header.last_offset() >= range.end || header.last_offset_delta < 0 {
                 return Err(invalid_replacement(format!(
                     "the other replica has a batch of offsets {} to {}, but offset {expected} is \
                      next",
@@ -325,7 +324,6 @@ impl PartitionLog {
     /// producer state (blocking). Returns `false` if the log was truncated in the meantime.
     ///
     /// If the rebuild fails, the range remains corrupt.
-    // RENAME local place index
     pub fn finish_repair(&mut self, repair: &Repair) -> Result<bool, LogError> {
         let Repair {
             file,
@@ -344,12 +342,12 @@ impl PartitionLog {
                 .filter(|(epoch, _)| *epoch == start.0)
                 .or(Some(start));
         }
-        let is_same = |damage: &CorruptRange| {
-            damage.segment == *segment
-                && damage.offsets.start == offsets.start
-                && damage.bytes.start == bytes.start
+        let is_same = |corrupt: &CorruptRange| {
+            corrupt.segment == *segment
+                && corrupt.offsets.start == offsets.start
+                && corrupt.bytes.start == bytes.start
         };
-        let Some(place) = self
+        let Some(index) = self
             .corrupt_ranges
             .iter()
             .position(is_same)
@@ -361,13 +359,13 @@ impl PartitionLog {
             let start = start.max(self.log_start);
             self.epochs_unsaved |= self.epochs_mut()?.lower_start(epoch, start);
         }
-        let original = self.corrupt_ranges.remove(place);
+        let original = self.corrupt_ranges.remove(index);
         let mut rest = original.clone();
         rest.offsets.start = end;
         rest.bytes = bytes.end..rest.bytes.end.max(bytes.end);
         let is_complete = rest.offsets.is_empty();
         if !is_complete {
-            self.corrupt_ranges.insert(place, rest.clone());
+            self.corrupt_ranges.insert(index, rest.clone());
         }
         self.invalidate_after_repair(*segment, bytes.end);
         // If the repaired batches contain no transaction marker, the rebuild can wait until the
@@ -376,13 +374,13 @@ impl PartitionLog {
             && let Err(error) =
                 self.retry_skipping_corruption(|log| log.rebuild_derived_state(offsets))
         {
-            self.corrupt_ranges.retain(|damage| *damage != rest);
+            self.corrupt_ranges.retain(|corrupt| *corrupt != rest);
             self.corrupt_ranges.push(CorruptRange {
                 bytes: original.bytes.start..rest.bytes.end,
                 ..original
             });
             self.corrupt_ranges
-                .sort_by_key(|damage| damage.offsets.start);
+                .sort_by_key(|corrupt| corrupt.offsets.start);
             return Err(error);
         }
         self.save_corrupt_ranges()?;
@@ -401,7 +399,7 @@ impl PartitionLog {
             segment.size = segment.size.max(end);
             // The indexes lack entries for the repaired range, so rebuild them on next use. The
             // active segment keeps its indexes, which are merely sparser there.
-            segment.index_lost |= last != Some(base);
+            segment.needs_index_rebuild |= last != Some(base);
         }
     }
 }
@@ -409,11 +407,3 @@ impl PartitionLog {
 fn invalid_replacement(reason: String) -> LogError {
     LogError::InvalidBatch(reason)
 }
-// RENAME all damage corrupt
-// RENAME all known existing
-// RENAME all whole in_range
-// RENAME all is_rest is_tail
-// RENAME all is_lost is_missing_tail
-// RENAME all found indexed_segment
-// RENAME all within is_covered
-// RENAME all follows is_in_order

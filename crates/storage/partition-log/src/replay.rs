@@ -18,7 +18,7 @@ impl PartitionLog {
         end: Offset,
         producers: &mut Producers,
     ) -> Result<Vec<AbortedTransaction>, LogError> {
-        let (base, end) = (self.base_of(index), end.min(self.segment_end(index)));
+        let (base, end) = (self.segment_base(index), end.min(self.segment_end(index)));
         let mut aborted = Vec::new();
         self.for_each_header(base, end, |batch, header| {
             if !header.has_producer() {
@@ -49,7 +49,7 @@ impl PartitionLog {
         mut producers: Producers,
     ) -> Result<Producers, LogError> {
         for candidate in (first..=index).rev() {
-            if let Some(snapshot) = self.read_snapshot(self.base_of(candidate))? {
+            if let Some(snapshot) = self.read_snapshot(self.segment_base(candidate))? {
                 (first, producers) = (candidate, snapshot);
                 break;
             }
@@ -62,6 +62,6 @@ impl PartitionLog {
 
     /// Returns the index of the first segment that is not entirely below the log start offset.
     pub(crate) fn first_live_segment(&self) -> usize {
-        self.segment_of(self.log_start).unwrap_or(0)
+        self.segment_index_for(self.log_start).unwrap_or(0)
     }
 }

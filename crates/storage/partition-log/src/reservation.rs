@@ -60,15 +60,15 @@ impl PartitionLog {
                 return;
             }
         }
-        let whole = self.config.preallocate;
-        if end < SEGMENT_BYTES_MIN && !whole {
+        let reserves_whole_segment = self.config.preallocate;
+        if end < SEGMENT_BYTES_MIN && !reserves_whole_segment {
             return;
         }
         let rest = self.config.segment_bytes.saturating_sub(end);
         // The previous reservation is used up.
         writer.reservation = None;
         let total = &self.files.environment.reserved;
-        let bytes = if whole {
+        let bytes = if reserves_whole_segment {
             rest
         } else {
             let usage = self.files.disk().usage(&self.files.environment.path);
@@ -80,8 +80,8 @@ impl PartitionLog {
         };
         // Record even a failed or empty reservation, so that a full volume does not cost system
         // calls on every append.
-        let noted = bytes.max(SEGMENT_BYTES_MIN.min(rest));
-        writer.reservation = Some(Reservation::new(end + noted, bytes, total));
+        let covered_bytes = bytes.max(SEGMENT_BYTES_MIN.min(rest));
+        writer.reservation = Some(Reservation::new(end + covered_bytes, bytes, total));
         if bytes > 0 {
             let _ = file.reserve(end + bytes);
         }
@@ -132,5 +132,3 @@ impl PartitionLog {
         }
     }
 }
-// RENAME all whole reserves_whole_segment
-// RENAME all noted covered_bytes

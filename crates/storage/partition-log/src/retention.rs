@@ -7,12 +7,11 @@ use types::{Now, Offset};
 use crate::deletion::DeletionCause;
 use crate::error::LogError;
 use crate::log::{PartitionLog, RetentionOutcome};
-use crate::segment::FUTURE_SLACK_MS;
+use crate::segment::FUTURE_TIMESTAMP_TOLERANCE_MS;
 
 /// Maximum number of segments that one pass deletes by time, which limits the harm of a wrong
 /// clock.
-// RENAME DROPPED_BY_TIME_MAX EXPIRED_SEGMENTS_PER_PASS_MAX
-const DROPPED_BY_TIME_MAX: usize = 256;
+const EXPIRED_SEGMENTS_PER_PASS_MAX: usize = 256;
 
 impl PartitionLog {
     /// Deletes the segments that exceed `retention.ms` or `retention.bytes` and are entirely below
@@ -26,13 +25,13 @@ impl PartitionLog {
         high_watermark: Offset,
         now: Now,
     ) -> Result<RetentionOutcome, LogError> {
-        let mut retained = RetentionOutcome::default();
+        let mut outcome = RetentionOutcome::default();
         if self.segments.is_empty() || self.is_being_cleaned() {
-            return Ok(retained);
+            return Ok(outcome);
         }
-        self.drop_expired(high_watermark, now, &mut retained)?;
-        self.drop_oversized(high_watermark, now, &mut retained)?;
-        if retained.dropped_segments > 0 {
+        self.drop_expired(high_watermark, now, &mut outcome)?;
+        self.drop_oversized(high_watermark, now, &mut outcome)?;
+        if outcome.dropped_segments > 0 {
             let first = self
                 .segments
                 .first()
@@ -42,26 +41,26 @@ impl PartitionLog {
                 "retention dropped uncommitted records"
             );
             self.log_start = self.log_start.max(first);
-            self.after_start_moved()?;
+            self.on_log_start_advanced()?;
         }
-        Ok(retained)
+        Ok(outcome)
     }
 
     fn drop_expired(
         &mut self,
         high_watermark: Offset,
         now: Now,
-        retained: &mut RetentionOutcome,
+        outcome: &mut RetentionOutcome,
     ) -> Result<(), LogError> {
         let wall = self.files.environment.retention_time(now);
         let Some(retention) = self.config.retention_ms else {
             return Ok(());
         };
         let limit = i64::try_from(retention.as_millis()).unwrap_or(i64::MAX);
-        while retained.dropped_segments < DROPPED_BY_TIME_MAX
-            && self.first_is_committed(high_watermark)
+        while outcome.dropped_segments < EXPIRED_SEGMENTS_PER_PASS_MAX
+            && self.is_first_segment_committed(high_watermark)
         {
-            let newest = self.segment_time(0, FUTURE_SLACK_MS)?;
+            let newest = self.retention_timestamp(0, FUTURE_TIMESTAMP_TOLERANCE_MS)?;
             let age = wall.0.saturating_sub(newest.0);
             if age <= limit {
                 break;
@@ -70,7 +69,7 @@ impl PartitionLog {
                 limit: retention,
                 age: Duration::from_millis(age.unsigned_abs()),
             };
-            self.drop_oldest_segment(cause, now, retained)?;
+            self.drop_oldest_segment(cause, now, outcome)?;
         }
         Ok(())
     }
@@ -79,27 +78,26 @@ impl PartitionLog {
         &mut self,
         high_watermark: Offset,
         now: Now,
-        retained: &mut RetentionOutcome,
+        outcome: &mut RetentionOutcome,
     ) -> Result<(), LogError> {
         let Some(limit) = self.config.retention_bytes else {
             return Ok(());
         };
         let mut excess = self.size_bytes().saturating_sub(limit);
-        while self.first_is_committed(high_watermark)
+        while self.is_first_segment_committed(high_watermark)
             && let Some(first) = self.segments.first()
             && first.size <= excess
             && first.size > 0
         {
             excess -=
-                self.drop_oldest_segment(DeletionCause::RetentionSize(limit), now, retained)?;
+                self.drop_oldest_segment(DeletionCause::RetentionSize(limit), now, outcome)?;
         }
         Ok(())
     }
 
     /// Returns whether the first segment is entirely below the high watermark, and is not an empty
     /// active segment.
-    // RENAME first_is_committed is_first_segment_committed
-    fn first_is_committed(&self, high_watermark: Offset) -> bool {
+    fn is_first_segment_committed(&self, high_watermark: Offset) -> bool {
         let end = self.segment_end(0);
         let has_records =
             self.segments.len() > 1 || self.segments.first().is_some_and(|only| only.size > 0);
@@ -110,17 +108,16 @@ impl PartitionLog {
         &mut self,
         cause: DeletionCause,
         now: Now,
-        retained: &mut RetentionOutcome,
+        outcome: &mut RetentionOutcome,
     ) -> Result<u64, LogError> {
         if self.segments.len() == 1 {
             // The active segment can be deleted too, after rolling an empty one.
             self.ensure_writer()?;
             self.roll(self.log_end, now)?;
         }
-        let bytes = self.drop_first(cause, now)?;
-        retained.dropped_segments += 1;
-        retained.dropped_bytes += bytes;
+        let bytes = self.delete_first_segment(cause, now)?;
+        outcome.dropped_segments += 1;
+        outcome.dropped_bytes += bytes;
         Ok(bytes)
     }
 }
-// RENAME all retained outcome

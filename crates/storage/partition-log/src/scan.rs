@@ -55,32 +55,29 @@ pub(crate) fn check_order(
 /// Parses the first batch in `bytes` and verifies its CRC and offsets. Only this full check
 /// distinguishes a legacy message from a corrupt batch.
 fn parse_verified_batch(bytes: &Bytes, base: Offset, expected: Offset) -> Result<Batch, String> {
-    let batch = Batch::stored(bytes).and_then(|batch| batch.verify_crc().map(|()| batch));
+    let batch = Batch::parse_stored(bytes).and_then(|batch| batch.verify_crc().map(|()| batch));
     let batch = batch.map_err(|error| error.to_string())?;
     check_order(batch.header(), base, expected)?;
     Ok(batch)
 }
 
 /// Returns the size of a batch of any format according to its length field.
-// RENAME stated_size batch_size_from_length_field
-fn stated_size(bytes: &[u8]) -> u64 {
+fn batch_size_from_length_field(bytes: &[u8]) -> u64 {
     let length = bytes.get(8..BATCH_PREFIX).and_then(|it| it.first_chunk());
     let length = length.map_or(0, |length| i32::from_be_bytes(*length));
     u64::try_from(length).unwrap_or(0) + BATCH_PREFIX as u64
 }
 
 /// A sequence of adjacent valid batches with increasing offsets.
-// RENAME Run BatchRun
-struct Run {
+struct BatchRun {
     bytes: Range<u64>,
     offsets: Range<Offset>,
     /// Whether the run reaches the end of the scan or is longer than any single write. Such a run
     /// is trusted not to stem from a misdirected write.
-    // RENAME is_unbounded is_trusted
-    is_unbounded: bool,
+    is_trusted: bool,
 }
 
-impl Run {
+impl BatchRun {
     fn len(&self) -> u64 {
         self.bytes.end - self.bytes.start
     }
@@ -160,26 +157,27 @@ impl BatchScan {
     /// Returns whether the invalid bytes at the current position could be a torn append of the
     /// batch at offset `expected`. Each sector then contains either the new bytes, which start with
     /// that offset, or zeros.
-    // RENAME local wanted offset_bytes
-    // RENAME local there sector
     pub(crate) fn may_be_torn_at(&self, expected: Offset) -> Result<bool, LogError> {
-        let wanted = expected.0.to_be_bytes();
+        let offset_bytes = expected.0.to_be_bytes();
         let mut position = self.position;
         // If the base offset spans two sectors, either of them may be unwritten.
-        while let Some(wanted) = usize::try_from(position - self.position)
+        while let Some(offset_bytes) = usize::try_from(position - self.position)
             .ok()
-            .and_then(|from| wanted.get(from..))
+            .and_then(|from| offset_bytes.get(from..))
             && position < self.end
-            && !wanted.is_empty()
+            && !offset_bytes.is_empty()
         {
             let sector_end = (position / SECTOR_BYTES + 1) * SECTOR_BYTES;
             let len = sector_end.min(self.end) - position;
-            let mut there = vec![0; usize::try_from(len).unwrap_or(0)];
+            let mut sector = vec![0; usize::try_from(len).unwrap_or(0)];
             self.file
-                .read_exact_at(&mut there, position)
+                .read_exact_at(&mut sector, position)
                 .context(|| "reading a segment".into())?;
-            let is_new = there.iter().zip(wanted).all(|(there, new)| there == new);
-            if !is_new && there.iter().any(|byte| *byte != 0) {
+            let is_new = sector
+                .iter()
+                .zip(offset_bytes)
+                .all(|(sector, new)| sector == new);
+            if !is_new && sector.iter().any(|byte| *byte != 0) {
                 return Ok(false);
             }
             position += len;
@@ -200,8 +198,6 @@ impl BatchScan {
 
     /// Returns the next batch with its CRC verified, the reason why the next bytes are invalid, or
     /// `None` at the end.
-    // RENAME local there remaining
-    // RENAME local bad invalid
     pub(crate) fn next(
         &mut self,
         base: Offset,
@@ -213,22 +209,22 @@ impl BatchScan {
         if self.chunk.len() < HEADER_LEN {
             self.fill(0)?;
         }
-        let bad = |position, reason| Ok(Some(Err(InvalidBytes { position, reason })));
+        let invalid = |position, reason| Ok(Some(Err(InvalidBytes { position, reason })));
         let size = match BatchHeader::parse(&self.chunk) {
             Ok(header) => {
                 if let Err(reason) = check_order(&header, base, expected) {
-                    return bad(self.position, reason);
+                    return invalid(self.position, reason);
                 }
                 header.size_in_bytes() as u64
             }
-            Err(BatchError::UnsupportedMagic(0 | 1)) => stated_size(&self.chunk),
-            Err(error) => return bad(self.position, error.to_string()),
+            Err(BatchError::UnsupportedMagic(0 | 1)) => batch_size_from_length_field(&self.chunk),
+            Err(error) => return invalid(self.position, error.to_string()),
         };
         if size > self.end - self.position {
-            let there = self.end - self.position;
-            return bad(
+            let remaining = self.end - self.position;
+            return invalid(
                 self.position,
-                format!("the file ends after {there} of the {size} bytes of a batch"),
+                format!("the file ends after {remaining} of the {size} bytes of a batch"),
             );
         }
         if size > self.chunk.len() as u64 {
@@ -242,7 +238,7 @@ impl BatchScan {
                 self.has_seen_old_format |= batch.is_old_format();
                 Ok(Some(Ok(batch)))
             }
-            Err(reason) => bad(self.position, reason),
+            Err(reason) => invalid(self.position, reason),
         }
     }
 
@@ -250,32 +246,31 @@ impl BatchScan {
     ///
     /// A misdirected write may have left valid batches that overlap the offsets of later ones. Of
     /// two conflicting runs, the one that reaches the end wins, or else the longer one.
-    // RENAME local found best
     pub(crate) fn find_next_valid(
         &mut self,
         base: Offset,
         expected: Offset,
     ) -> Result<Option<u64>, LogError> {
-        let damaged = self.position;
+        let corrupt_position = self.position;
         // The corrupt bytes held at least one offset, so a batch that starts at `expected` is at
         // the wrong position.
-        let least = expected.next();
-        let Some(mut found) = self.next_run(base, least)? else {
+        let min_offset = expected.next();
+        let Some(mut best) = self.next_run(base, min_offset)? else {
             return Ok(None);
         };
-        while !found.is_unbounded {
-            self.seek(found.bytes.end);
-            let Some(next) = self.next_run(base, least)? else {
+        while !best.is_trusted {
+            self.seek(best.bytes.end);
+            let Some(next) = self.next_run(base, min_offset)? else {
                 break;
             };
-            let is_longer = next.is_unbounded || next.len() > found.len();
-            if next.offsets.start >= found.offsets.end || !is_longer {
+            let is_longer = next.is_trusted || next.len() > best.len();
+            if next.offsets.start >= best.offsets.end || !is_longer {
                 break;
             }
-            found = next;
+            best = next;
         }
-        self.seek(damaged);
-        Ok(Some(found.bytes.start))
+        self.seek(corrupt_position);
+        Ok(Some(best.bytes.start))
     }
 
     /// Searches after the invalid bytes at the current position for a run of batches that starts
@@ -285,57 +280,55 @@ impl BatchScan {
     /// ending at `offset` were written to the wrong position. The run is accepted if it is trusted,
     /// if it contains `next_valid` (where the scan would otherwise resume), or if `next_valid` is
     /// `None`.
-    // RENAME local found next_valid
-    // RENAME local bad corrupt_position
     pub(crate) fn find_continuation(
         &mut self,
         offset: Offset,
         base: Offset,
-        found: Option<u64>,
+        next_valid: Option<u64>,
     ) -> Result<Option<u64>, LogError> {
-        let bad = self.position;
-        let mut place = None;
+        let corrupt_position = self.position;
+        let mut continuation = None;
         while let Some(run) = self.next_run(base, offset)? {
             if run.offsets.start == offset {
                 let is_in_place =
-                    run.is_unbounded || found.is_none_or(|at| run.bytes.contains(&at));
-                place = is_in_place.then_some(run.bytes.start);
+                    run.is_trusted || next_valid.is_none_or(|at| run.bytes.contains(&at));
+                continuation = is_in_place.then_some(run.bytes.start);
                 break;
             }
             self.seek(run.bytes.end);
         }
-        self.seek(bad);
-        Ok(place)
+        self.seek(corrupt_position);
+        Ok(continuation)
     }
 
     /// Returns whether a batch whose base offset is in `scanned_offsets` appears at or after the
     /// current position, and before `end` if given.
-    // RENAME local bad corrupt_position
     pub(crate) fn has_earlier_offsets_ahead(
         &mut self,
         base: Offset,
-        passed: Range<Offset>,
+        scanned_offsets: Range<Offset>,
         end: Option<u64>,
     ) -> Result<bool, LogError> {
-        let here = self.peek(base, passed.start)?;
-        if here.is_some_and(|here| passed.contains(&here.base_offset)) {
+        let next_header = self.peek(base, scanned_offsets.start)?;
+        if next_header.is_some_and(|next_header| scanned_offsets.contains(&next_header.base_offset))
+        {
             return Ok(true);
         }
-        let bad = self.position;
-        let run = self.next_run(base, passed.start)?;
-        self.seek(bad);
-        let is_before = |run: &Run| end.is_none_or(|end| run.bytes.start < end);
-        Ok(run.is_some_and(|run| passed.contains(&run.offsets.start) && is_before(&run)))
+        let corrupt_position = self.position;
+        let run = self.next_run(base, scanned_offsets.start)?;
+        self.seek(corrupt_position);
+        let is_before = |run: &BatchRun| end.is_none_or(|end| run.bytes.start < end);
+        Ok(run.is_some_and(|run| scanned_offsets.contains(&run.offsets.start) && is_before(&run)))
     }
 
     /// Returns the next run of batches after the invalid bytes at the current position, ignoring
     /// batches below `min_offset`.
-    fn next_run(&mut self, base: Offset, least: Offset) -> Result<Option<Run>, LogError> {
-        let Some(start) = self.find_next_batch(base, least)? else {
+    fn next_run(&mut self, base: Offset, min_offset: Offset) -> Result<Option<BatchRun>, LogError> {
+        let Some(start) = self.find_next_batch(base, min_offset)? else {
             return Ok(None);
         };
         self.seek(start);
-        let mut offsets = least..least;
+        let mut offsets = min_offset..min_offset;
         while self.position - start < CHUNK_BYTES {
             let Some(Ok(batch)) = self.next(base, offsets.end)? else {
                 break;
@@ -346,8 +339,8 @@ impl BatchScan {
             offsets.end = batch.header().next_offset();
         }
         let bytes = start..self.position;
-        Ok(Some(Run {
-            is_unbounded: bytes.end >= self.end || bytes.end - start >= CHUNK_BYTES,
+        Ok(Some(BatchRun {
+            is_trusted: bytes.end >= self.end || bytes.end - start >= CHUNK_BYTES,
             bytes,
             offsets,
         }))
@@ -359,11 +352,11 @@ impl BatchScan {
     /// The corrupt batch's length field is tried before a byte-wise search, because its records may
     /// contain anything, even another batch.
     fn find_next_batch(&mut self, base: Offset, expected: Offset) -> Result<Option<u64>, LogError> {
-        let damaged = self.position;
-        if let Some(next) = self.stated_end(base, expected)? {
+        let corrupt_position = self.position;
+        if let Some(next) = self.batch_end_from_length_field(base, expected)? {
             return Ok(Some(next));
         }
-        let mut start = damaged + 1;
+        let mut start = corrupt_position + 1;
         while start + HEADER_LEN as u64 <= self.end {
             let len = CHUNK_BYTES.min(self.end - start);
             let mut chunk = vec![0; usize::try_from(len).unwrap_or(0)];
@@ -381,7 +374,7 @@ impl BatchScan {
             }
             start += last as u64 + 1;
         }
-        self.seek(damaged);
+        self.seek(corrupt_position);
         Ok(None)
     }
 
@@ -400,15 +393,18 @@ impl BatchScan {
         }
     }
 
-    // RENAME stated_end batch_end_from_length_field
-    fn stated_end(&mut self, base: Offset, expected: Offset) -> Result<Option<u64>, LogError> {
-        let damaged = self.position;
+    fn batch_end_from_length_field(
+        &mut self,
+        base: Offset,
+        expected: Offset,
+    ) -> Result<Option<u64>, LogError> {
+        let corrupt_position = self.position;
         let mut prefix = [0; BATCH_PREFIX];
-        if self.end - damaged < BATCH_PREFIX as u64 {
+        if self.end - corrupt_position < BATCH_PREFIX as u64 {
             return Ok(None);
         }
         self.file
-            .read_exact_at(&mut prefix, damaged)
+            .read_exact_at(&mut prefix, corrupt_position)
             .context(|| "reading a segment".into())?;
         let length = prefix
             .last_chunk()
@@ -416,13 +412,12 @@ impl BatchScan {
         let Ok(length) = u64::try_from(length) else {
             return Ok(None);
         };
-        let next = damaged + BATCH_PREFIX as u64 + length;
+        let next = corrupt_position + BATCH_PREFIX as u64 + length;
         let valid = length > 0 && next < self.end && self.is_valid_at(next, base, expected)?;
-        self.seek(damaged);
+        self.seek(corrupt_position);
         Ok(valid.then_some(next))
     }
 
-    // RENAME local found is_valid
     fn is_valid_at(
         &mut self,
         position: u64,
@@ -430,9 +425,9 @@ impl BatchScan {
         expected: Offset,
     ) -> Result<bool, LogError> {
         self.seek(position);
-        let found = matches!(self.next(base, expected)?, Some(Ok(_)));
+        let is_valid = matches!(self.next(base, expected)?, Some(Ok(_)));
         self.seek(position);
-        Ok(found)
+        Ok(is_valid)
     }
 }
 
@@ -456,21 +451,19 @@ impl HeaderScan {
 
     /// Returns the header at `position`, and checks that the batch fits into the file. A legacy
     /// message is read completely.
-    // RENAME local wanted header_len
-    // RENAME local bad invalid
     pub(crate) fn read_at(
         &mut self,
         position: u64,
         base: Offset,
         expected: Offset,
     ) -> Result<Result<BatchHeader, InvalidBytes>, LogError> {
-        let bad = |reason| Ok(Err(InvalidBytes { position, reason }));
+        let invalid = |reason| Ok(Err(InvalidBytes { position, reason }));
         let remaining = self.end.saturating_sub(position);
-        let wanted = usize::try_from(remaining.min(HEADER_LEN as u64)).unwrap_or(0);
+        let header_len = usize::try_from(remaining.min(HEADER_LEN as u64)).unwrap_or(0);
         let in_block = position
             .checked_sub(self.block_start)
             .and_then(|at| usize::try_from(at).ok());
-        let cached = in_block.and_then(|at| self.block.get(at..)?.get(..wanted));
+        let cached = in_block.and_then(|at| self.block.get(at..)?.get(..header_len));
         let parsed = match cached {
             Some(bytes) => BatchHeader::parse(bytes),
             None => {
@@ -487,39 +480,37 @@ impl HeaderScan {
             Err(BatchError::UnsupportedMagic(0 | 1)) => {
                 self.read_legacy_at(position, base, expected)
             }
-            Err(_) if wanted < HEADER_LEN => {
-                bad("the file ends within the header of a batch".into())
+            Err(_) if header_len < HEADER_LEN => {
+                invalid("the file ends within the header of a batch".into())
             }
-            Err(error) => bad(error.to_string()),
+            Err(error) => invalid(error.to_string()),
             Ok(header) if header.size_in_bytes() as u64 > remaining => {
-                bad("a batch extends beyond the end of its file".into())
+                invalid("a batch extends beyond the end of its file".into())
             }
             Ok(header) => match check_order(&header, base, expected) {
                 Ok(()) => Ok(Ok(header)),
-                Err(reason) => bad(reason),
+                Err(reason) => invalid(reason),
             },
         }
     }
 
     /// Reads the legacy message that starts in the buffered block, and returns an equivalent batch
     /// header.
-    // RENAME local there buffered
-    // RENAME local bad invalid
     fn read_legacy_at(
         &self,
         position: u64,
         base: Offset,
         expected: Offset,
     ) -> Result<Result<BatchHeader, InvalidBytes>, LogError> {
-        let bad = |reason| Ok(Err(InvalidBytes { position, reason }));
+        let invalid = |reason| Ok(Err(InvalidBytes { position, reason }));
         let start = usize::try_from(position - self.block_start).unwrap_or(usize::MAX);
-        let there = self.block.get(start..).unwrap_or_default();
-        let size = stated_size(there);
+        let buffered = self.block.get(start..).unwrap_or_default();
+        let size = batch_size_from_length_field(buffered);
         if size > self.end - position {
-            return bad("a batch extends beyond the end of its file".into());
+            return invalid("a batch extends beyond the end of its file".into());
         }
         let len = usize::try_from(size).unwrap_or(0);
-        let message: Bytes = match there.get(..len) {
+        let message: Bytes = match buffered.get(..len) {
             Some(message) => Bytes::copy_from_slice(message),
             None => {
                 let mut message = vec![0; len];
@@ -531,12 +522,7 @@ impl HeaderScan {
         };
         match parse_verified_batch(&message, base, expected) {
             Ok(batch) => Ok(Ok(*batch.header())),
-            Err(reason) => bad(reason),
+            Err(reason) => invalid(reason),
         }
     }
 }
-// RENAME all damaged corrupt_position
-// RENAME all least min_offset
-// RENAME all place continuation
-// RENAME all passed scanned_offsets
-// RENAME all here next_header

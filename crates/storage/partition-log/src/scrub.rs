@@ -43,8 +43,7 @@ pub struct ScrubOutcome {
     /// Number of bytes verified.
     pub bytes: u64,
     /// Newly detected corrupt offsets.
-    // RENAME found new_corrupt_offsets
-    pub found: Option<Range<Offset>>,
+    pub new_corrupt_offsets: Option<Range<Offset>>,
 }
 
 /// A disk job that verifies one slice of a log.
@@ -80,12 +79,10 @@ impl Scrub {
         self.markers.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    // RENAME local known known_ranges
-    // RENAME local damaged corrupt_bytes
     fn check(&self) -> Result<SliceResult, LogError> {
         // A file that is too short counts as corruption, not as a disk failure.
-        let there = self.file.len().context(|| "reading a segment".into())?;
-        let end = self.end.min(there);
+        let file_len = self.file.len().context(|| "reading a segment".into())?;
+        let end = self.end.min(file_len);
         let base = self.from.segment;
         let mut at = self.from;
         let mut scan = BatchScan::new(Arc::clone(&self.file), at.position, end);
@@ -93,10 +90,10 @@ impl Scrub {
         let mut markers = self.markers();
         *markers = Markers::default();
         while bytes < self.bytes_max && at.position < self.end && at.expected < self.from.up_to {
-            let known = self.corrupt_ranges.iter();
-            let known = known.filter(|(bytes, _)| bytes.contains(&at.position));
-            if let Some((damaged, offset)) = known.max_by_key(|(bytes, _)| bytes.end) {
-                (at.position, at.expected) = (damaged.end, *offset);
+            let known_ranges = self.corrupt_ranges.iter();
+            let known_ranges = known_ranges.filter(|(bytes, _)| bytes.contains(&at.position));
+            if let Some((corrupt_bytes, offset)) = known_ranges.max_by_key(|(bytes, _)| bytes.end) {
+                (at.position, at.expected) = (corrupt_bytes.end, *offset);
                 scan.seek(at.position);
                 continue;
             }
@@ -107,11 +104,11 @@ impl Scrub {
                 }
                 Some(Err(_)) | None => None,
             };
-            let placed = match &next {
+            let is_valid = match &next {
                 Some(header) => self.has_valid_header(header, at.expected, &scan)?,
                 None => false,
             };
-            let Some(header) = next.filter(|_| placed) else {
+            let Some(header) = next.filter(|_| is_valid) else {
                 return Ok(SliceResult {
                     at,
                     bytes,
@@ -138,8 +135,9 @@ impl Scrub {
         expected: Offset,
         scan: &BatchScan,
     ) -> Result<bool, LogError> {
-        let noted = self.epochs.epoch_for_offset(header.base_offset);
-        let has_wrong_epoch = noted.is_some_and(|noted| noted != header.leader_epoch);
+        let cached_epoch = self.epochs.epoch_for_offset(header.base_offset);
+        let has_wrong_epoch =
+            cached_epoch.is_some_and(|cached_epoch| cached_epoch != header.leader_epoch);
         if has_wrong_epoch || header.next_offset() > self.end_offset {
             return Ok(false);
         }
@@ -173,29 +171,26 @@ impl PartitionLog {
     /// Returns a job for the next slice of about `bytes_max` bytes, but at least one batch. It
     /// starts at `from`, or at the start of the log. Returns `None` when the pass is complete.
     /// Unflushed data is skipped, because it may be torn.
-    // RENAME local damaged segment_ranges
-    // RENAME local kept first_live
-    // RENAME local found candidate
     pub fn begin_scrub(
         &mut self,
         from: Option<ScrubPosition>,
         bytes_max: u64,
     ) -> Result<Option<Scrub>, LogError> {
         // Skip segments that are entirely below the log start offset.
-        let kept = self.segment_of(self.log_start);
-        let kept = kept.and_then(|index| self.segments.get(index));
-        let kept = kept.map_or(Offset::ZERO, |segment| segment.base);
+        let first_live = self.segment_index_for(self.log_start);
+        let first_live = first_live.and_then(|index| self.segments.get(index));
+        let first_live = first_live.map_or(Offset::ZERO, |segment| segment.base);
         if self.log_start >= self.log_end {
             return Ok(None);
         }
-        let first = from.map_or(kept, |place| place.segment.max(kept));
+        let first = from.map_or(first_live, |cursor| cursor.segment.max(first_live));
         let Some(index) = self.first_non_empty_segment(first) else {
             return Ok(None);
         };
-        let found = self.segments.get(index);
-        let (base, end) = found.map_or((first, 0), |segment| (segment.base, segment.size));
+        let candidate = self.segments.get(index);
+        let (base, end) = candidate.map_or((first, 0), |segment| (segment.base, segment.size));
         let up_to = from
-            .map_or(Offset::MAX, |place| place.up_to)
+            .map_or(Offset::MAX, |cursor| cursor.up_to)
             .min(self.recovery_point);
         if base >= up_to {
             return Ok(None);
@@ -205,35 +200,35 @@ impl PartitionLog {
             position: 0,
             expected: base,
             up_to,
-            replacements: self.replacements,
+            replacements: self.replacement_count,
         };
-        let is_there = |place: &ScrubPosition| {
-            place.segment == base && place.replacements == self.replacements
+        let is_still_valid = |cursor: &ScrubPosition| {
+            cursor.segment == base && cursor.replacements == self.replacement_count
         };
-        let from = from.filter(is_there).unwrap_or(start);
+        let from = from.filter(is_still_valid).unwrap_or(start);
         if from.position >= end || from.expected >= up_to {
             let after = ScrubPosition {
                 segment: base.next(),
                 position: 0,
                 expected: base.next(),
                 up_to,
-                replacements: self.replacements,
+                replacements: self.replacement_count,
             };
             return self.begin_scrub(Some(after), bytes_max);
         }
         let epochs = self.epochs()?.clone();
-        let damaged = self
+        let segment_ranges = self
             .corrupt_ranges
             .iter()
-            .filter(|damage| damage.segment == base);
+            .filter(|range| range.segment == base);
         Ok(Some(Scrub {
             file: self.files.open(base, FileKind::Log)?,
             from,
             end,
             end_offset: self.segment_end(index),
             bytes_max: bytes_max.max(1),
-            corrupt_ranges: damaged
-                .map(|damage| (damage.bytes.clone(), damage.offsets.end))
+            corrupt_ranges: segment_ranges
+                .map(|range| (range.bytes.clone(), range.offsets.end))
                 .collect(),
             epochs,
             compacted: self.may_have_gaps(),
@@ -256,10 +251,10 @@ impl PartitionLog {
     /// is not truncated. A transaction index that contradicts the markers in the slice is rebuilt
     /// (blocking).
     pub fn finish_scrub(&mut self, scrub: &Scrub) -> Result<ScrubOutcome, LogError> {
-        let scrubbed = self.record_scrub(scrub)?;
+        let outcome = self.record_scrub(scrub)?;
         let checked = scrub.outcome().filter(|checked| !checked.is_corrupt);
         if let Some(checked) = checked
-            && scrub.from.replacements == self.replacements
+            && scrub.from.replacements == self.replacement_count
         {
             let offsets = scrub.from.expected..checked.at.expected;
             match self.verify_transaction_index(scrub.from.segment, &offsets, &scrub.markers()) {
@@ -272,17 +267,17 @@ impl PartitionLog {
                 other => other?,
             }
         }
-        Ok(scrubbed)
+        Ok(outcome)
     }
 
     /// Records the corrupt range that a slice has found, if any.
     fn record_scrub(&mut self, scrub: &Scrub) -> Result<ScrubOutcome, LogError> {
         let checked = *scrub.outcome();
-        if scrub.from.replacements != self.replacements {
+        if scrub.from.replacements != self.replacement_count {
             return Ok(ScrubOutcome {
                 next: Some(scrub.from),
                 bytes: checked.map_or(0, |checked| checked.bytes),
-                found: None,
+                new_corrupt_offsets: None,
             });
         }
         let Some(checked) = checked else {
@@ -292,48 +287,47 @@ impl PartitionLog {
             return Ok(ScrubOutcome {
                 next: Some(next),
                 bytes: 0,
-                found: None,
+                new_corrupt_offsets: None,
             });
         };
-        let mut scrubbed = ScrubOutcome {
+        let mut outcome = ScrubOutcome {
             next: Some(checked.at),
             bytes: checked.bytes,
-            found: None,
+            new_corrupt_offsets: None,
         };
         if checked.is_corrupt {
-            scrubbed.found = self.quarantine(checked.at)?;
-            if scrubbed.found.is_none() {
+            outcome.new_corrupt_offsets = self.record_corrupt_range(checked.at)?;
+            if outcome.new_corrupt_offsets.is_none() {
                 // The range is already known or no longer exists. Skip the rest of the segment
                 // until the next pass.
-                scrubbed.next = Some(ScrubPosition {
+                outcome.next = Some(ScrubPosition {
                     position: scrub.end,
                     ..checked.at
                 });
             }
         }
-        Ok(scrubbed)
+        Ok(outcome)
     }
 
     /// Runs `read`. If it hits unknown corruption, scrubs that segment immediately and retries, so
     /// that the corrupt range is skipped.
     ///
     /// Fails with [`LogError::Corrupt`] if the corruption is above the recovery point.
-    // RENAME local found value
     pub(crate) fn retry_skipping_corruption<T>(
         &mut self,
         mut read: impl FnMut(&mut Self) -> Result<T, LogError>,
     ) -> Result<T, LogError> {
         loop {
             let error = match read(self) {
-                Ok(found) => return Ok(found),
+                Ok(value) => return Ok(value),
                 Err(error) => error,
             };
             let LogError::Corrupt { offsets, .. } = &error else {
                 return Err(error);
             };
-            let met = self.segment_of(offsets.start);
-            let met = met.and_then(|index| self.segments.get(index));
-            let Some(base) = met.map(|segment| segment.base) else {
+            let corrupt_segment = self.segment_index_for(offsets.start);
+            let corrupt_segment = corrupt_segment.and_then(|index| self.segments.get(index));
+            let Some(base) = corrupt_segment.map(|segment| segment.base) else {
                 return Err(error);
             };
             if !self.scrub_segment(base)? {
@@ -344,27 +338,26 @@ impl PartitionLog {
 
     /// Scrubs the flushed part of a segment (blocking), and returns whether new corruption was
     /// found.
-    // RENAME local found found_corruption
     fn scrub_segment(&mut self, base: Offset) -> Result<bool, LogError> {
-        let mut place = ScrubPosition {
+        let mut cursor = ScrubPosition {
             segment: base,
             position: 0,
             expected: base,
             up_to: Offset::MAX,
-            replacements: self.replacements,
+            replacements: self.replacement_count,
         };
-        let mut found = false;
-        while let Some(slice) = self.begin_scrub(Some(place), u64::MAX)?
+        let mut found_corruption = false;
+        while let Some(slice) = self.begin_scrub(Some(cursor), u64::MAX)?
             && slice.from.segment == base
         {
             let checked = slice.run();
             checked.context(|| format!("reading {}", self.path().display()))?;
-            let scrubbed = self.record_scrub(&slice)?;
-            found |= scrubbed.found.is_some();
-            let Some(next) = scrubbed.next else { break };
-            place = next;
+            let outcome = self.record_scrub(&slice)?;
+            found_corruption |= outcome.new_corrupt_offsets.is_some();
+            let Some(next) = outcome.next else { break };
+            cursor = next;
         }
-        Ok(found)
+        Ok(found_corruption)
     }
 
     /// Makes the next append roll a new segment.
@@ -373,8 +366,10 @@ impl PartitionLog {
     }
 
     /// Determines the extent of the corruption that a scrub job reported, and records it.
-    // RENAME quarantine record_corrupt_range
-    fn quarantine(&mut self, at: ScrubPosition) -> Result<Option<Range<Offset>>, LogError> {
+    fn record_corrupt_range(
+        &mut self,
+        at: ScrubPosition,
+    ) -> Result<Option<Range<Offset>>, LogError> {
         let Some((index, segment)) = self.segment_at(at.segment) else {
             return Ok(None);
         };
@@ -383,9 +378,9 @@ impl PartitionLog {
             return Ok(None);
         }
         let file = self.files.open(base, FileKind::Log)?;
-        let there = file.len().context(|| "reading a segment".into())?.min(size);
-        let mut scan = BatchScan::new(file, at.position, there);
-        let next = if at.position < there {
+        let file_len = file.len().context(|| "reading a segment".into())?.min(size);
+        let mut scan = BatchScan::new(file, at.position, file_len);
+        let next = if at.position < file_len {
             scan.find_next_valid(base, at.expected)?
         } else {
             None
@@ -411,8 +406,7 @@ impl PartitionLog {
             segment: base,
             bytes,
         });
-        self.corrupt_ranges
-            .sort_by_key(|damage| damage.offsets.start);
+        self.corrupt_ranges.sort_by_key(|range| range.offsets.start);
         self.positions.clear();
         // Do not append directly after a corrupt tail.
         self.must_roll |= end == self.log_end;
@@ -425,11 +419,3 @@ impl PartitionLog {
         Ok(Some(offsets))
     }
 }
-// RENAME all damage range
-// RENAME all there file_len
-// RENAME all placed is_valid
-// RENAME all noted cached_epoch
-// RENAME all place cursor
-// RENAME all is_there is_still_valid
-// RENAME all met corrupt_segment
-// RENAME all scrubbed outcome

@@ -17,8 +17,7 @@ const UNSAVED_ENTRIES_MAX: usize = 4096;
 
 /// How far a record timestamp may be ahead of the append time. Beyond that, retention and
 /// compaction use the append time instead.
-// RENAME FUTURE_SLACK_MS FUTURE_TIMESTAMP_TOLERANCE_MS
-pub(crate) const FUTURE_SLACK_MS: i64 = 24 * 3600 * 1000;
+pub(crate) const FUTURE_TIMESTAMP_TOLERANCE_MS: i64 = 24 * 3600 * 1000;
 
 /// The maximum timestamp in a set of batches, and the last offset of the first batch with that
 /// timestamp.
@@ -37,18 +36,15 @@ pub(crate) struct Segment {
     /// Creation time, or the startup time for a segment that was loaded from disk.
     pub(crate) created: Timestamp,
     /// Time of the last append, or the startup time for a segment that was loaded from disk.
-    // RENAME appended last_append_time
-    pub(crate) appended: Timestamp,
+    pub(crate) last_append_time: Timestamp,
     /// Max timestamp of the first batch, from which `segment.ms` counts. `None` until it is read.
     pub(crate) first_timestamp: Option<Timestamp>,
     /// Largest timestamp in the segment. `None` until it is read.
-    // RENAME largest max_timestamp
-    pub(crate) largest: Option<MaxTimestamp>,
+    pub(crate) max_timestamp: Option<MaxTimestamp>,
     pub(crate) offsets: Index<OffsetEntry>,
     pub(crate) times: Index<TimeEntry>,
     /// Whether the indexes are missing or invalid, and must be rebuilt before use.
-    // RENAME index_lost needs_index_rebuild
-    pub(crate) index_lost: bool,
+    pub(crate) needs_index_rebuild: bool,
     /// Whether the segment has a transaction index.
     pub(crate) has_aborted: bool,
     /// Whether the transaction index has unflushed entries.
@@ -63,15 +59,15 @@ impl Segment {
             base,
             size: 0,
             created: now,
-            appended: now,
+            last_append_time: now,
             first_timestamp: None,
-            largest: Some(MaxTimestamp {
+            max_timestamp: Some(MaxTimestamp {
                 timestamp: Timestamp::NONE,
                 offset: base,
             }),
             offsets: Index::default(),
             times: Index::default(),
-            index_lost: false,
+            needs_index_rebuild: false,
             has_aborted: false,
             has_unflushed_aborted: false,
             bytes_since_entry: 0,
@@ -86,14 +82,16 @@ impl Segment {
         times: Option<u64>,
         now: Timestamp,
     ) -> Self {
-        let whole = |len: Option<u64>, entry: u64| len.is_some_and(|len| len % entry == 0);
-        let usable =
-            size == 0 || (whole(index, OffsetEntry::SIZE) && whole(times, TimeEntry::SIZE));
+        let has_whole_entries =
+            |len: Option<u64>, entry: u64| len.is_some_and(|len| len % entry == 0);
+        let usable = size == 0
+            || (has_whole_entries(index, OffsetEntry::SIZE)
+                && has_whole_entries(times, TimeEntry::SIZE));
         let mut segment = Self::new(base, now);
         segment.size = size;
-        segment.index_lost = !usable;
+        segment.needs_index_rebuild = !usable;
         if size > 0 {
-            segment.largest = None;
+            segment.max_timestamp = None;
         }
         if usable && size > 0 {
             segment.offsets = Index::from_file_size(index.unwrap_or(0));
@@ -114,12 +112,12 @@ impl Segment {
         if self.first_timestamp.is_none() && position == 0 {
             self.first_timestamp = Some(header.max_timestamp);
         }
-        let so_far = self.largest.unwrap_or(MaxTimestamp {
+        let previous_max = self.max_timestamp.unwrap_or(MaxTimestamp {
             timestamp: Timestamp::NONE,
             offset: self.base,
         });
-        if header.max_timestamp > so_far.timestamp {
-            self.largest = Some(MaxTimestamp {
+        if header.max_timestamp > previous_max.timestamp {
+            self.max_timestamp = Some(MaxTimestamp {
                 timestamp: header.max_timestamp,
                 offset: header.last_offset(),
             });
@@ -130,7 +128,7 @@ impl Segment {
                 position: u32::try_from(position).unwrap_or(u32::MAX),
             };
             self.offsets.push(entry);
-            self.index_time();
+            self.index_max_timestamp();
             self.bytes_since_entry = 0;
         }
         self.bytes_since_entry += bytes;
@@ -138,9 +136,10 @@ impl Segment {
     }
 
     /// Adds the largest timestamp to the time index, unless it is already there.
-    // RENAME index_time index_max_timestamp
-    pub(crate) fn index_time(&mut self) {
-        let Some(largest) = self.largest else { return };
+    pub(crate) fn index_max_timestamp(&mut self) {
+        let Some(largest) = self.max_timestamp else {
+            return;
+        };
         // If the last entry was never read, nothing has been appended, and the index is up to date.
         let indexed = match self.times.cached_last() {
             Some(entry) => entry.timestamp,
@@ -166,10 +165,10 @@ impl Segment {
             files.release(self.base, kind);
             files.remove(&crate::names::file_name(self.base, kind))?;
         }
-        let (created, appended) = (self.created, self.appended);
+        let (created, appended) = (self.created, self.last_append_time);
         *self = Self {
             created,
-            appended,
+            last_append_time: appended,
             ..Self::new(self.base, created)
         };
         Ok(())
@@ -196,8 +195,8 @@ impl Segment {
         // Kafka's index stores positions as signed 32-bit integers.
         let limit = config.segment_bytes.min(i32::MAX.unsigned_abs().into());
         let fits = size == 0 || size + next.size_in_bytes() as u64 <= limit;
-        let in_reach = next.last_offset() - self.base <= i64::from(i32::MAX);
-        fits && in_reach && self.has_index_space(batches + 1, config)
+        let fits_relative_offset = next.last_offset() - self.base <= i64::from(i32::MAX);
+        fits && fits_relative_offset && self.has_index_space(batches + 1, config)
     }
 
     pub(crate) fn has_many_unsaved_entries(&self) -> bool {
@@ -213,9 +212,11 @@ impl Segment {
     }
 
     /// Returns the segment's largest timestamp, which is [`Timestamp::NONE`] if no record has one.
-    // RENAME largest load_max_timestamp
-    pub(crate) fn largest(&mut self, files: &LogFiles) -> Result<MaxTimestamp, LogError> {
-        if let Some(largest) = self.largest {
+    pub(crate) fn load_max_timestamp(
+        &mut self,
+        files: &LogFiles,
+    ) -> Result<MaxTimestamp, LogError> {
+        if let Some(largest) = self.max_timestamp {
             return Ok(largest);
         }
         let base = self.base;
@@ -230,13 +231,12 @@ impl Segment {
                 offset: base + i64::from(entry.relative),
             },
         );
-        self.largest = Some(largest);
+        self.max_timestamp = Some(largest);
         Ok(largest)
     }
 
     /// Returns the last index entry whose batch ends at or below `offset`.
-    // RENAME floor floor_entry
-    pub(crate) fn floor(
+    pub(crate) fn floor_entry(
         &self,
         files: &LogFiles,
         offset: Offset,
@@ -293,7 +293,10 @@ impl Segment {
 
     /// Returns the first batch's timestamp, unless it is unknown, missing or far in the future.
     pub(crate) fn plausible_first_time(&self) -> Option<Timestamp> {
-        let latest = self.appended.0.saturating_add(FUTURE_SLACK_MS);
+        let latest = self
+            .last_append_time
+            .0
+            .saturating_add(FUTURE_TIMESTAMP_TOLERANCE_MS);
         self.first_timestamp
             .filter(|first| (0..=latest).contains(&first.0))
     }
@@ -308,7 +311,7 @@ impl Segment {
         partition: &TopicPartition,
     ) -> bool {
         let by_clock = now.0.saturating_sub(self.created.0);
-        let waited = match (self.first_timestamp, self.plausible_first_time()) {
+        let age_ms = match (self.first_timestamp, self.plausible_first_time()) {
             (_, Some(first)) => next.0.saturating_sub(first.0),
             (Some(future), None) if future.0 >= 0 => by_clock.max(next.0.saturating_sub(future.0)),
             _ => by_clock,
@@ -316,15 +319,15 @@ impl Segment {
         let limit = config
             .segment_ms
             .saturating_sub(self.jitter(config, partition));
-        self.size > 0 && waited > i64::try_from(limit.as_millis()).unwrap_or(i64::MAX)
+        self.size > 0 && age_ms > i64::try_from(limit.as_millis()).unwrap_or(i64::MAX)
     }
 
     /// Returns this segment's share of `segment.jitter.ms`, which keeps logs from rolling at the
     /// same time.
     fn jitter(&self, config: &LogConfig, partition: &TopicPartition) -> Duration {
-        let most =
+        let jitter_max_ms =
             u64::try_from(config.segment_jitter_ms.min(config.segment_ms).as_millis()).unwrap_or(0);
-        if most == 0 {
+        if jitter_max_ms == 0 {
             return Duration::ZERO;
         }
         // FNV-1a: the same segment has the same jitter in every run.
@@ -339,11 +342,6 @@ impl Segment {
         for byte in bytes {
             hash = (hash ^ u64::from(byte)).wrapping_mul(0x0000_0100_0000_01b3);
         }
-        Duration::from_millis(hash % most)
+        Duration::from_millis(hash % jitter_max_ms)
     }
 }
-// RENAME all whole has_whole_entries
-// RENAME all most jitter_max_ms
-// RENAME all in_reach fits_relative_offset
-// RENAME all so_far previous_max
-// RENAME all waited age_ms

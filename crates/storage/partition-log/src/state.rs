@@ -25,20 +25,22 @@ impl PartitionLog {
 
     /// Returns the end offset of a leader epoch, which readers use to detect divergence. Returns
     /// `None` if the epoch is unknown.
-    // RENAME local found epoch_end
     pub fn end_of_epoch(&mut self, epoch: LeaderEpoch) -> Result<Option<EpochEnd>, LogError> {
         let (start, end) = (self.log_start, self.log_end);
         let epochs = self.epochs()?;
         let is_older_than_all = epochs.earliest().is_some_and(|first| epoch < first.epoch);
-        let Some(mut found) = epochs.end_offset_for(epoch, end) else {
+        let Some(mut epoch_end) = epochs.end_offset_for(epoch, end) else {
             return Ok(None);
         };
         // Compaction keeps the last batch of an epoch, so a gap at the start of the log belongs to
         // the epoch of the batch after it.
-        if is_older_than_all && found.end_offset > start && self.is_gap(start..found.end_offset)? {
-            found.end_offset = start;
+        if is_older_than_all
+            && epoch_end.end_offset > start
+            && self.is_gap(start..epoch_end.end_offset)?
+        {
+            epoch_end.end_offset = start;
         }
-        Ok(Some(found))
+        Ok(Some(epoch_end))
     }
 
     /// Returns whether `range` contains neither batches nor corruption.
@@ -84,10 +86,10 @@ impl PartitionLog {
     /// checkpoint is missing or corrupt.
     pub(crate) fn read_epochs(&mut self, end: Offset) -> Result<LeaderEpochs, LogError> {
         let mut epochs = match self.read_epoch_checkpoint()? {
-            Some(written) => self.with_epochs_below(&written, end)?,
+            Some(checkpointed) => self.prepend_missing_epochs(&checkpointed, end)?,
             None => {
                 self.epochs_unsaved = self.exists;
-                self.epochs_of_batches(end)?
+                self.read_epochs_from_batches(end)?
             }
         };
         // An empty epoch at `end` must be removed from the checkpoint too, because the next batch
@@ -98,8 +100,7 @@ impl PartitionLog {
     }
 
     /// Derives the leader epochs from the batches below `end`.
-    // RENAME epochs_of_batches read_epochs_from_batches
-    fn epochs_of_batches(&mut self, end: Offset) -> Result<LeaderEpochs, LogError> {
+    fn read_epochs_from_batches(&mut self, end: Offset) -> Result<LeaderEpochs, LogError> {
         let mut epochs = LeaderEpochs::new();
         self.for_each_header(self.log_start, end, |_, header| {
             update_epochs(&mut epochs, header);
@@ -110,20 +111,22 @@ impl PartitionLog {
 
     /// Adds the epochs of batches below the first checkpointed epoch. A crash may have restored
     /// deleted records whose epochs were already removed from the checkpoint.
-    // RENAME with_epochs_below prepend_missing_epochs
-    fn with_epochs_below(
+    fn prepend_missing_epochs(
         &mut self,
-        written: &LeaderEpochs,
+        checkpointed: &LeaderEpochs,
         end: Offset,
     ) -> Result<LeaderEpochs, LogError> {
-        let first = written.entries().first().map(|entry| entry.start_offset);
+        let first = checkpointed
+            .entries()
+            .first()
+            .map(|entry| entry.start_offset);
         let Some(first) = first.filter(|first| *first > self.log_start) else {
-            return Ok(written.clone());
+            return Ok(checkpointed.clone());
         };
-        let mut epochs = self.epochs_of_batches(first.min(end))?;
+        let mut epochs = self.read_epochs_from_batches(first.min(end))?;
         self.epochs_unsaved |= self.exists && !epochs.entries().is_empty();
         let latest = epochs.latest().map(|latest| latest.epoch);
-        for entry in written.entries() {
+        for entry in checkpointed.entries() {
             if Some(entry.epoch) > latest {
                 epochs.assign(entry.epoch, entry.start_offset);
             }
@@ -180,19 +183,18 @@ impl PartitionLog {
         };
         write().context(|| format!("writing {}", path.display()))?;
         self.flush.directory_changed = true;
-        self.flush.epochs_written = true;
+        self.flush.epochs_unflushed = true;
         self.epochs_unsaved = false;
         Ok(())
     }
 
     /// Durably clears the leader epoch checkpoint. After a crash, a stale epoch would make the
     /// empty log appear to diverge from the leader's.
-    // RENAME local written result
     pub(crate) fn clear_epoch_checkpoint(&self) -> Result<(), LogError> {
         let path = self.files.path(LEADER_EPOCHS);
         let text = LeaderEpochs::new().encode();
-        let written = self.files.disk().write_atomically(&path, text.as_bytes());
-        written.context(|| format!("writing {}", path.display()))
+        let result = self.files.disk().write_atomically(&path, text.as_bytes());
+        result.context(|| format!("writing {}", path.display()))
     }
 
     /// Returns the producer state, loading it if necessary.
@@ -269,11 +271,10 @@ impl PartitionLog {
 
     /// Returns the offsets of the producer snapshots in ascending order. Some of the files may no
     /// longer exist.
-    // RENAME local found offsets
     pub(crate) fn snapshots(&self) -> Result<Vec<Offset>, LogError> {
-        match &self.found_snapshots {
-            Some(found) => Ok(found.to_vec()),
-            None => Ok(snapshots_among(self.files.names()?.iter())),
+        match &self.startup_snapshots {
+            Some(offsets) => Ok(offsets.to_vec()),
+            None => Ok(parse_snapshot_offsets(self.files.list_file_names()?.iter())),
         }
     }
 
@@ -303,10 +304,10 @@ impl PartitionLog {
             (FileKind::Snapshot, producers.encode_snapshot()),
             (FileKind::Window, producers.encode_windows()),
         ];
-        let nothing_more = producers.is_empty();
-        self.found_snapshots = None;
+        let has_no_producers = producers.is_empty();
+        self.startup_snapshots = None;
         for (kind, content) in contents {
-            if kind == FileKind::Window && nothing_more {
+            if kind == FileKind::Window && has_no_producers {
                 continue;
             }
             let path = self.files.path(&file_name(end, kind));
@@ -347,7 +348,7 @@ impl PartitionLog {
             &BatchHeader,
         ) -> Result<ControlFlow<()>, LogError>,
     ) -> Result<(), LogError> {
-        let Some(first) = self.segment_of(from.max(self.log_start)) else {
+        let Some(first) = self.segment_index_for(from.max(self.log_start)) else {
             return Ok(());
         };
         for index in first..self.segments.len() {
@@ -374,23 +375,23 @@ impl PartitionLog {
             let mut scan = HeaderScan::new(file.clone(), size);
             let mut expected = base;
             while position < size {
-                if let Some(damage) = self.next_corrupt_range(base, position)
-                    && damage.bytes.contains(&position)
+                if let Some(range) = self.next_corrupt_range(base, position)
+                    && range.bytes.contains(&position)
                 {
-                    (position, expected) = (damage.bytes.end, damage.offsets.end);
+                    (position, expected) = (range.bytes.end, range.offsets.end);
                     continue;
                 }
                 let header = match scan.read_at(position, base, expected)? {
                     Ok(header) => header,
-                    Err(bad) => return Err(self.corruption_error(index, expected, &bad)),
+                    Err(invalid) => return Err(self.corruption_error(index, expected, &invalid)),
                 };
                 let bytes = header.size_in_bytes();
                 if header.base_offset >= end {
                     return Ok(());
                 }
                 if header.last_offset() >= from {
-                    let whole = || read_batch(&*file, position, bytes);
-                    if visit(&whole, &header)?.is_break() {
+                    let load_batch = || read_batch(&*file, position, bytes);
+                    if visit(&load_batch, &header)?.is_break() {
                         return Ok(());
                     }
                 }
@@ -406,13 +407,13 @@ impl PartitionLog {
         &self,
         index: usize,
         expected: Offset,
-        bad: &crate::scan::InvalidBytes,
+        invalid: &crate::scan::InvalidBytes,
     ) -> LogError {
         let end = self.segment_end(index).max(expected.next());
         let reason = format!(
             "{} at byte {} of {}",
-            bad.reason,
-            bad.position,
+            invalid.reason,
+            invalid.position,
             self.segment_name(index)
         );
         LogError::Corrupt {
@@ -423,8 +424,7 @@ impl PartitionLog {
 }
 
 /// Returns the offsets of the producer snapshots among the given file names.
-// RENAME snapshots_among parse_snapshot_offsets
-pub(crate) fn snapshots_among<'a>(names: impl Iterator<Item = &'a String>) -> Vec<Offset> {
+pub(crate) fn parse_snapshot_offsets<'a>(names: impl Iterator<Item = &'a String>) -> Vec<Offset> {
     let files = names.filter_map(|name| parse_file_name(name));
     let snapshots = files.filter(|(_, kind)| *kind == FileKind::Snapshot);
     snapshots.map(|(base, _)| base).collect()
@@ -439,7 +439,7 @@ pub(crate) fn read_batch(
     let mut bytes = vec![0; size];
     file.read_exact_at(&mut bytes, position)
         .context(|| "reading a batch".into())?;
-    Batch::stored(&bytes.into()).map_err(|error| LogError::InvalidBatch(error.to_string()))
+    Batch::parse_stored(&bytes.into()).map_err(|error| LogError::InvalidBatch(error.to_string()))
 }
 
 /// Parses the transaction marker in a control batch, if it has one.
@@ -491,8 +491,3 @@ pub(crate) fn update_producers(
     producers.replay(&append, header.base_offset);
     None
 }
-// RENAME all damage range
-// RENAME all bad invalid
-// RENAME all nothing_more has_no_producers
-// RENAME all whole load_batch
-// RENAME all written checkpointed

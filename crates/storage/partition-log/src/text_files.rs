@@ -63,8 +63,7 @@ pub(crate) fn read_partition_metadata(content: &[u8]) -> Option<TopicId> {
 }
 
 /// Returns the value of `key` in a properties file.
-// RENAME property find_property
-pub(crate) fn property<'a>(content: &'a str, key: &str) -> Option<&'a str> {
+pub(crate) fn find_property<'a>(content: &'a str, key: &str) -> Option<&'a str> {
     content
         .lines()
         .filter(|line| !line.trim_start().starts_with('#'))

@@ -25,7 +25,7 @@ impl PartitionLog {
         &mut self,
         timestamp: Timestamp,
     ) -> Result<Option<TimestampAndOffset>, LogError> {
-        let first = self.segment_of(self.log_start).unwrap_or(0);
+        let first = self.segment_index_for(self.log_start).unwrap_or(0);
         for index in first..self.segments.len() {
             if index + 1 == self.segments.len() {
                 self.ensure_writer()?;
@@ -43,16 +43,15 @@ impl PartitionLog {
 
     /// Returns a segment's largest timestamp. Rebuilds the time index if its last entry is wrong,
     /// because a crash may have zeroed or truncated it.
-    // RENAME local is_known is_cached
     pub(crate) fn max_timestamp_in(&mut self, index: usize) -> Result<MaxTimestamp, LogError> {
         for is_retry in [false, true] {
             self.ensure_index(index)?;
             let Some(segment) = self.segments.get_mut(index) else {
                 break;
             };
-            let is_known = segment.largest.is_some();
-            let largest = segment.largest(&self.files)?;
-            if is_known || is_retry || self.verify_max_timestamp(index, largest)? {
+            let is_cached = segment.max_timestamp.is_some();
+            let largest = segment.load_max_timestamp(&self.files)?;
+            if is_cached || is_retry || self.verify_max_timestamp(index, largest)? {
                 return Ok(largest);
             }
             self.invalidate_index(index);
@@ -70,7 +69,7 @@ impl PartitionLog {
         index: usize,
         latest: MaxTimestamp,
     ) -> Result<bool, LogError> {
-        let Some(located) = self.batch_with_time(index, latest)? else {
+        let Some(location) = self.locate_indexed_batch(index, latest)? else {
             return Ok(false);
         };
         let Some(segment) = self.segments.get(index) else {
@@ -78,12 +77,12 @@ impl PartitionLog {
         };
         let (base, size) = (segment.base, segment.size);
         let mut scan = HeaderScan::new(self.files.open(base, FileKind::Log)?, size);
-        let (mut position, mut expected) = (located.position, base);
+        let (mut position, mut expected) = (location.position, base);
         while position < size {
-            if let Some(damage) = self.next_corrupt_range(base, position)
-                && damage.bytes.contains(&position)
+            if let Some(range) = self.next_corrupt_range(base, position)
+                && range.bytes.contains(&position)
             {
-                (position, expected) = (damage.bytes.end, damage.offsets.end);
+                (position, expected) = (range.bytes.end, range.offsets.end);
                 continue;
             }
             // Rebuilding the index would stop at this unknown corruption too.
@@ -118,12 +117,12 @@ impl PartitionLog {
             let Some(entry) = entry else {
                 return Ok(base);
             };
-            let named = MaxTimestamp {
+            let indexed = MaxTimestamp {
                 timestamp: Timestamp(entry.timestamp),
                 offset: base + i64::from(entry.relative),
             };
-            if is_retry || self.batch_with_time(index, named)?.is_some() {
-                return Ok(named.offset);
+            if is_retry || self.locate_indexed_batch(index, indexed)?.is_some() {
+                return Ok(indexed.offset);
             }
             self.invalidate_index(index);
         }
@@ -132,27 +131,28 @@ impl PartitionLog {
 
     /// Returns the batch that a time index entry points to, or `None` if it is missing, corrupt or
     /// has another timestamp.
-    // RENAME batch_with_time locate_indexed_batch
-    fn batch_with_time(
+    fn locate_indexed_batch(
         &mut self,
         index: usize,
-        named: MaxTimestamp,
+        indexed: MaxTimestamp,
     ) -> Result<Option<BatchLocation>, LogError> {
-        let located = match self.locate_in(index, named.offset) {
+        let location = match self.locate_in(index, indexed.offset) {
             Err(LogError::Corrupt { .. }) => None,
             other => other?,
         };
-        Ok(located.filter(|located| {
-            located.header.is_some_and(|header| {
-                header.base_offset <= named.offset && header.max_timestamp == named.timestamp
+        Ok(location.filter(|location| {
+            location.header.is_some_and(|header| {
+                header.base_offset <= indexed.offset && header.max_timestamp == indexed.timestamp
             })
         }))
     }
 
     fn invalidate_index(&mut self, index: usize) {
         if let Some(segment) = self.segments.get_mut(index) {
-            segment.index_lost = segment.size > 0;
-            segment.largest = segment.largest.filter(|_| !segment.index_lost);
+            segment.needs_index_rebuild = segment.size > 0;
+            segment.max_timestamp = segment
+                .max_timestamp
+                .filter(|_| !segment.needs_index_rebuild);
         }
     }
 
@@ -163,10 +163,10 @@ impl PartitionLog {
     ) -> Result<Option<TimestampAndOffset>, LogError> {
         let (start, end) = (self.log_start, self.log_end);
         let mut found = None;
-        self.for_each_header(from, end, |whole, header| {
+        self.for_each_header(from, end, |load_batch, header| {
             if header.max_timestamp >= timestamp {
-                let hit = |at: Timestamp, offset: Offset| at >= timestamp && offset >= start;
-                found = find_record(&whole()?, header, hit)?;
+                let is_match = |at: Timestamp, offset: Offset| at >= timestamp && offset >= start;
+                found = find_record(&load_batch()?, header, is_match)?;
             }
             Ok(if found.is_some() {
                 ControlFlow::Break(())
@@ -179,10 +179,9 @@ impl PartitionLog {
 
     /// Returns the first record with the largest timestamp at or above the log start offset, or
     /// `None` if no record has a timestamp.
-    // RENAME local is_known cannot_improve
     pub fn offset_of_max_timestamp(&mut self) -> Result<Option<TimestampAndOffset>, LogError> {
         let mut segments = Vec::new();
-        for index in self.segment_of(self.log_start).unwrap_or(0)..self.segments.len() {
+        for index in self.segment_index_for(self.log_start).unwrap_or(0)..self.segments.len() {
             if index + 1 == self.segments.len() {
                 self.ensure_writer()?;
             }
@@ -192,8 +191,8 @@ impl PartitionLog {
         segments.sort_by_key(|(_, largest)| Reverse(largest.timestamp));
         let mut latest: Option<TimestampAndOffset> = None;
         for (index, largest) in segments {
-            let is_known = latest.is_some_and(|latest| latest.timestamp >= largest.timestamp);
-            if is_known || largest.timestamp.0 < 0 {
+            let cannot_improve = latest.is_some_and(|latest| latest.timestamp >= largest.timestamp);
+            if cannot_improve || largest.timestamp.0 < 0 {
                 break;
             }
             let found = self.max_timestamp_record_in(index, largest)?;
@@ -225,18 +224,22 @@ impl PartitionLog {
             .get(index)
             .map_or(start, |segment| segment.base);
         let mut latest: Option<MaxTimestamp> = None;
-        self.for_each_header(base.max(start), self.segment_end(index), |whole, header| {
-            let timestamp = match header.base_offset < start {
-                true => max_timestamp_from(&whole()?, header, start)?,
-                false if header.record_count == 0 => Timestamp::NONE,
-                false => header.max_timestamp,
-            };
-            if timestamp.0 >= 0 && latest.is_none_or(|latest| timestamp > latest.timestamp) {
-                let offset = header.last_offset();
-                latest = Some(MaxTimestamp { timestamp, offset });
-            }
-            Ok(ControlFlow::Continue(()))
-        })?;
+        self.for_each_header(
+            base.max(start),
+            self.segment_end(index),
+            |load_batch, header| {
+                let timestamp = match header.base_offset < start {
+                    true => max_timestamp_from(&load_batch()?, header, start)?,
+                    false if header.record_count == 0 => Timestamp::NONE,
+                    false => header.max_timestamp,
+                };
+                if timestamp.0 >= 0 && latest.is_none_or(|latest| timestamp > latest.timestamp) {
+                    let offset = header.last_offset();
+                    latest = Some(MaxTimestamp { timestamp, offset });
+                }
+                Ok(ControlFlow::Continue(()))
+            },
+        )?;
         latest.map_or(Ok(None), |latest| self.find_record_with_timestamp(latest))
     }
 
@@ -246,32 +249,31 @@ impl PartitionLog {
         &mut self,
         latest: MaxTimestamp,
     ) -> Result<Option<TimestampAndOffset>, LogError> {
-        let Some(located) = self.locate(latest.offset)? else {
+        let Some(location) = self.locate(latest.offset)? else {
             return Ok(None);
         };
-        let header = self.header_of(&located)?;
+        let header = self.header_of(&location)?;
         if header.record_count == 0 {
             return Ok(None);
         }
-        let batch = self.batch_of(&located, &header)?;
+        let batch = self.read_batch_at(&location, &header)?;
         let start = self.log_start;
         find_record(&batch, &header, |at, offset| {
             at >= latest.timestamp && offset >= start
         })
     }
 
-    // RENAME batch_of read_batch_at
-    fn batch_of(
+    fn read_batch_at(
         &self,
-        located: &crate::read::BatchLocation,
+        location: &crate::read::BatchLocation,
         header: &BatchHeader,
     ) -> Result<Batch, LogError> {
         let base = self
             .segments
-            .get(located.segment)
+            .get(location.segment)
             .map_or(Offset::ZERO, |segment| segment.base);
         let file = self.files.open(base, FileKind::Log)?;
-        crate::state::read_batch(&*file, located.position, header.size_in_bytes())
+        crate::state::read_batch(&*file, location.position, header.size_in_bytes())
     }
 }
 
@@ -279,7 +281,7 @@ impl PartitionLog {
 fn find_record(
     batch: &Batch,
     header: &BatchHeader,
-    hit: impl Fn(Timestamp, Offset) -> bool,
+    is_match: impl Fn(Timestamp, Offset) -> bool,
 ) -> Result<Option<TimestampAndOffset>, LogError> {
     let found = |timestamp, offset| TimestampAndOffset {
         timestamp,
@@ -287,14 +289,14 @@ fn find_record(
         leader_epoch: header.leader_epoch,
     };
     if header.timestamp_type() == TimestampType::LogAppendTime
-        && hit(header.max_timestamp, header.base_offset)
+        && is_match(header.max_timestamp, header.base_offset)
     {
         return Ok(Some(found(header.max_timestamp, header.base_offset)));
     }
-    let damaged = |error: BatchError| corrupt_batch_error(header, &error);
-    for record in batch.records(INFLATED_BYTES_MAX).map_err(damaged)? {
-        let record = record.map_err(damaged)?;
-        if hit(record.timestamp, record.offset) {
+    let to_log_error = |error: BatchError| corrupt_batch_error(header, &error);
+    for record in batch.records(INFLATED_BYTES_MAX).map_err(to_log_error)? {
+        let record = record.map_err(to_log_error)?;
+        if is_match(record.timestamp, record.offset) {
             return Ok(Some(found(record.timestamp, record.offset)));
         }
     }
@@ -307,10 +309,10 @@ fn max_timestamp_from(
     header: &BatchHeader,
     start: Offset,
 ) -> Result<Timestamp, LogError> {
-    let damaged = |error: BatchError| corrupt_batch_error(header, &error);
+    let to_log_error = |error: BatchError| corrupt_batch_error(header, &error);
     let mut latest = Timestamp::NONE;
-    for record in batch.records(INFLATED_BYTES_MAX).map_err(damaged)? {
-        let record = record.map_err(damaged)?;
+    for record in batch.records(INFLATED_BYTES_MAX).map_err(to_log_error)? {
+        let record = record.map_err(to_log_error)?;
         if record.offset >= start {
             latest = latest.max(record.timestamp);
         }
@@ -324,9 +326,3 @@ fn corrupt_batch_error(header: &BatchHeader, error: &BatchError) -> LogError {
         reason: error.to_string(),
     }
 }
-// RENAME all damage range
-// RENAME all named indexed
-// RENAME all whole load_batch
-// RENAME all hit is_match
-// RENAME all damaged to_log_error
-// RENAME all located location

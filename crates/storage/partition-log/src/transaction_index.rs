@@ -31,8 +31,8 @@ impl PartitionLog {
         &mut self,
         offsets: Range<Offset>,
     ) -> Result<Vec<AbortedTransaction>, LogError> {
-        let mut found = Vec::new();
-        let first = self.segment_of(offsets.start).unwrap_or(0);
+        let mut aborted = Vec::new();
+        let first = self.segment_index_for(offsets.start).unwrap_or(0);
         for index in first..self.segments.len() {
             let entries = match self.read_aborted(index)? {
                 Some(entries) => entries,
@@ -50,32 +50,31 @@ impl PartitionLog {
                 }
             };
             let search = search_aborted(entries, offsets.start, offsets.end);
-            found.extend(search.transactions);
+            aborted.extend(search.transactions);
             if search.is_complete {
                 break;
             }
         }
         self.check_markers_readable(&offsets)?;
-        Ok(found)
+        Ok(aborted)
     }
 
     /// Fails if `offsets` may contain records of a transaction that is open where a corrupt range
     /// begins. Its marker may be in that range, so its outcome is unknown until the repair.
     fn check_markers_readable(&mut self, offsets: &Range<Offset>) -> Result<(), LogError> {
         let later = self.corrupt_ranges.iter();
-        let later = later.filter(|damage| damage.offsets.start > offsets.start);
-        for damage in later.cloned().collect::<Vec<_>>() {
-            let first_open = self.first_open_at(damage.offsets.start)?;
+        let later = later.filter(|range| range.offsets.start > offsets.start);
+        for range in later.cloned().collect::<Vec<_>>() {
+            let first_open = self.oldest_open_transaction_at(range.offsets.start)?;
             if first_open.is_some_and(|first| first < offsets.end) {
-                return Err(damage.error());
+                return Err(range.error());
             }
         }
         Ok(())
     }
 
     /// Returns the first offset of the oldest transaction that is open at `offset`.
-    // RENAME first_open_at oldest_open_transaction_at
-    fn first_open_at(&mut self, offset: Offset) -> Result<Option<Offset>, LogError> {
+    fn oldest_open_transaction_at(&mut self, offset: Offset) -> Result<Option<Offset>, LogError> {
         if let Some((_, first)) = self
             .open_transaction_cache
             .iter()
@@ -105,7 +104,7 @@ impl PartitionLog {
 
     /// Adds an aborted transaction to the index of the segment that holds its marker.
     pub(crate) fn write_aborted(&mut self, aborted: &AbortedTransaction) -> Result<(), LogError> {
-        let Some(index) = self.segment_of(aborted.last_offset) else {
+        let Some(index) = self.segment_index_for(aborted.last_offset) else {
             return Ok(());
         };
         let Some(segment) = self.segments.get_mut(index) else {
@@ -152,11 +151,11 @@ impl PartitionLog {
         if self.read_aborted(index)?.as_deref() == Some(entries) {
             return Ok(());
         }
-        let base = self.base_of(index);
+        let base = self.segment_base(index);
         let name = file_name(base, FileKind::TransactionIndex);
         let content: Vec<u8> = entries.iter().flat_map(|entry| entry.encode()).collect();
         // A cleaning in progress has read the old entries, and must not replace any segment.
-        self.truncations += 1;
+        self.truncation_count += 1;
         self.files.release(base, FileKind::TransactionIndex);
         let path = self.files.path(&name);
         let written = self.files.disk().write_atomically(&path, &content);
@@ -175,10 +174,10 @@ impl PartitionLog {
     /// that have also lost their offset index are checked for abort markers. A placeholder file
     /// keeps the mark if the process dies after the offset index was rebuilt.
     pub(crate) fn mark_lost_indexes(&mut self, count: usize) -> Result<bool, LogError> {
-        let mut is_any = false;
+        let mut has_marked = false;
         for index in self.first_live_segment()..count {
-            let is_suspect = |it: &&Segment| it.index_lost && !it.has_aborted;
-            let Some(segment) = self.segments.get(index).filter(is_suspect) else {
+            let may_have_lost_index = |it: &&Segment| it.needs_index_rebuild && !it.has_aborted;
+            let Some(segment) = self.segments.get(index).filter(may_have_lost_index) else {
                 continue;
             };
             let base = segment.base;
@@ -198,9 +197,9 @@ impl PartitionLog {
             if let Some(segment) = self.segments.get_mut(index) {
                 segment.has_aborted = true;
             }
-            is_any = true;
+            has_marked = true;
         }
-        Ok(is_any)
+        Ok(has_marked)
     }
 
     /// Returns whether a segment has an abort marker, or corrupt bytes that could contain one.
@@ -253,7 +252,3 @@ impl PartitionLog {
         Ok(())
     }
 }
-// RENAME all damage range
-// RENAME all found aborted
-// RENAME all is_any has_marked
-// RENAME all is_suspect may_have_lost_index

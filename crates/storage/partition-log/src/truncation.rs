@@ -37,14 +37,14 @@ impl PartitionLog {
     /// log may have been truncated anyway, so check its offsets.
     pub fn truncate_to(&mut self, offset: Offset, now: Now) -> Result<(), LogError> {
         if offset >= self.log_end {
-            let is_cut = self.truncate_epochs(offset)?;
+            let is_truncated = self.truncate_epochs(offset)?;
             let has_bytes = self.segments.iter().any(|segment| segment.size > 0);
-            return match is_cut && has_bytes && self.log_start == self.log_end {
+            return match is_truncated && has_bytes && self.log_start == self.log_end {
                 true => self.truncate_fully_and_start_at(self.log_start, now),
                 false => Ok(()),
             };
         }
-        if offset < self.log_start || self.segment_of(offset).is_none() {
+        if offset < self.log_start || self.segment_index_for(offset).is_none() {
             return self.truncate_fully_and_start_at(offset, now);
         }
         if offset < self.cleaned_end() {
@@ -54,12 +54,12 @@ impl PartitionLog {
         }
         self.ensure_writer()?;
         self.flush_swap()?;
-        self.truncations += 1;
-        let cut = self.retry_skipping_corruption(|log| log.plan_truncation(offset))?;
-        if cut.end <= self.log_start {
+        self.truncation_count += 1;
+        let plan = self.retry_skipping_corruption(|log| log.plan_truncation(offset))?;
+        if plan.end <= self.log_start {
             return self.truncate_fully_and_start_at(self.log_start, now);
         }
-        let end = cut.end;
+        let end = plan.end;
         assert!(end <= offset, "a truncation to {offset} ends at {end}");
         // Do everything that needs disk space first, and truncate the epochs last. A follower whose
         // truncation failed must keep reporting the epoch of its last batch, or the leader would
@@ -68,18 +68,18 @@ impl PartitionLog {
         self.lower_recovery_point(end)?;
         self.remove_snapshots_from(end.next())?;
         // Remove segments from the end, so that a crash leaves no gap.
-        while self.segments.len() > cut.index + 1
+        while self.segments.len() > plan.index + 1
             && let Some(segment) = self.segments.pop()
         {
             self.remove_segment(segment.base)?;
         }
         self.positions.clear();
-        self.truncate_segment(&cut)?;
+        self.truncate_segment(&plan)?;
         self.log_end = end;
         let is_last = |it: &CorruptRange| it.offsets.start < end && it.offsets.end >= end;
         self.must_roll = self.corrupt_ranges.iter().any(is_last);
         self.truncate_epochs(end)?;
-        self.producers = Some(Box::new(cut.producers));
+        self.producers = Some(Box::new(plan.producers));
         self.flush.directory_changed = true;
         self.assert_invariants();
         self.publish_state(LogState::Open);
@@ -88,28 +88,38 @@ impl PartitionLog {
 
     /// Reads everything that a truncation needs, before anything is changed.
     fn plan_truncation(&mut self, offset: Offset) -> Result<TruncationPlan, LogError> {
-        let located = match self.corrupt_range_at(offset) {
+        let location = match self.corrupt_range_at(offset) {
             Some(_) => self.locate_in_corrupt_range(offset),
             None => self.locate(offset)?,
         };
-        let own = self.segment_of(offset).unwrap_or(0);
-        let (index, position, end) = match located {
+        let containing_index = self.segment_index_for(offset).unwrap_or(0);
+        let (index, position, end) = match location {
             // The offset lies in a gap between two segments.
-            Some(located) if located.segment > own && self.corrupt_range_at(offset).is_none() => {
-                let size = self.segments.get(own).map_or(0, |segment| segment.size);
-                (own, size, self.find_end_of(own)?.min(offset))
+            Some(location)
+                if location.segment > containing_index
+                    && self.corrupt_range_at(offset).is_none() =>
+            {
+                let size = self
+                    .segments
+                    .get(containing_index)
+                    .map_or(0, |segment| segment.size);
+                (
+                    containing_index,
+                    size,
+                    self.find_end_of(containing_index)?.min(offset),
+                )
             }
-            Some(located) => {
+            Some(location) => {
                 // The header is unreadable only within a corrupt range.
                 let base = self
-                    .header_of(&located)
+                    .header_of(&location)
                     .map_or(offset, |header| header.base_offset);
                 let end = match base > offset && self.corrupt_range_at(offset).is_none() {
                     // The gap may stem from a corrupt base offset, so it is fetched again.
-                    true => self.find_end_before(located.segment, located.position, offset)?,
+                    true => self.find_end_before(location.segment, location.position, offset)?,
                     false => base,
                 };
-                (located.segment, located.position, end.min(offset))
+                (location.segment, location.position, end.min(offset))
             }
             None => {
                 let last = self.segments.len().saturating_sub(1);
@@ -129,12 +139,12 @@ impl PartitionLog {
     /// Returns the truncation position for an offset in a corrupt range: the start of the range if
     /// the offset is its first, and otherwise its end.
     fn locate_in_corrupt_range(&self, offset: Offset) -> Option<crate::read::BatchLocation> {
-        let damage = self.corrupt_range_at(offset)?;
-        let (segment, _) = self.segment_at(damage.segment)?;
-        let position = if damage.offsets.start < offset {
-            damage.bytes.end
+        let range = self.corrupt_range_at(offset)?;
+        let (segment, _) = self.segment_at(range.segment)?;
+        let position = if range.offsets.start < offset {
+            range.bytes.end
         } else {
-            damage.bytes.start
+            range.bytes.start
         };
         Some(crate::read::BatchLocation {
             segment,
@@ -143,20 +153,20 @@ impl PartitionLog {
         })
     }
 
-    fn truncate_segment(&mut self, cut: &TruncationPlan) -> Result<(), LogError> {
+    fn truncate_segment(&mut self, plan: &TruncationPlan) -> Result<(), LogError> {
         let TruncationPlan {
             index,
             position,
             end,
             ..
-        } = *cut;
+        } = *plan;
         self.ensure_index(index)?;
         self.truncate_log_file(index, position, end)?;
         let Some(segment) = self.segments.get_mut(index) else {
             return Ok(());
         };
         segment.truncate(&self.files, position, end)?;
-        segment.largest = Some(cut.largest);
+        segment.max_timestamp = Some(plan.largest);
         self.writer = Some(Writer::default());
         self.truncate_aborted(index, end)
     }
@@ -192,9 +202,9 @@ impl PartitionLog {
     }
 
     fn truncate_epochs(&mut self, offset: Offset) -> Result<bool, LogError> {
-        let is_cut = self.epochs_mut()?.truncate_from_end(offset);
-        self.epochs_unsaved |= is_cut;
-        Ok(is_cut)
+        let is_truncated = self.epochs_mut()?.truncate_from_end(offset);
+        self.epochs_unsaved |= is_truncated;
+        Ok(is_truncated)
     }
 
     fn lower_recovery_point(&mut self, offset: Offset) -> Result<(), LogError> {
@@ -217,20 +227,19 @@ impl PartitionLog {
         offset: Offset,
         now: Now,
     ) -> Result<(), LogError> {
-        self.start_over(offset, Offset::ZERO, now)
+        self.reset_log(offset, Offset::ZERO, now)
     }
 
     /// As [`PartitionLog::truncate_fully_and_start_at`], but segments that begin below `keep_below`
     /// are kept as previous segments.
-    // RENAME start_over reset_log
-    pub(crate) fn start_over(
+    pub(crate) fn reset_log(
         &mut self,
         offset: Offset,
         keep_below: Offset,
         now: Now,
     ) -> Result<(), LogError> {
         self.flush_swap()?;
-        self.truncations += 1;
+        self.truncation_count += 1;
         self.cleaning.revoke();
         self.cleaned_end = Offset::ZERO;
         if offset > Offset::ZERO {
@@ -258,7 +267,7 @@ impl PartitionLog {
         self.log_end = offset;
         self.recovery_point = offset;
         self.flush.in_flight = self.flush.in_flight.map(|end| end.min(offset));
-        self.flush.waiting_since = None;
+        self.flush.oldest_unflushed_at = None;
         self.epochs = Some(Box::default());
         self.epochs_unsaved = self.exists;
         self.producers = Some(Box::default());
@@ -289,21 +298,24 @@ impl PartitionLog {
         if !self.is_being_cleaned() {
             self.drop_below_start(now)?;
         }
-        self.after_start_moved()
+        self.on_log_start_advanced()
     }
 
     /// Drops the segments that end at or below the log start offset.
     pub(crate) fn drop_below_start(&mut self, now: Now) -> Result<(), LogError> {
         let start = self.log_start;
         while self.segments.get(1).is_some_and(|next| next.base <= start) {
-            self.drop_first(DeletionCause::LogStart(start), now)?;
+            self.delete_first_segment(DeletionCause::LogStart(start), now)?;
         }
         Ok(())
     }
 
     /// Deletes the first segment, which must not be the active one, and returns its size.
-    // RENAME drop_first delete_first_segment
-    pub(crate) fn drop_first(&mut self, cause: DeletionCause, now: Now) -> Result<u64, LogError> {
+    pub(crate) fn delete_first_segment(
+        &mut self,
+        cause: DeletionCause,
+        now: Now,
+    ) -> Result<u64, LogError> {
         assert!(self.segments.len() > 1, "cannot delete the active segment");
         let segment = self.segments.remove(0);
         let offsets = segment.base..self.segments.first().map_or(self.log_end, |next| next.base);
@@ -322,15 +334,15 @@ impl PartitionLog {
     ) -> Result<(), LogError> {
         self.files.mark_deleted(base, kinds)?;
         // An earlier segment with the same base offset may still be queued.
-        self.dropped.retain(|(_, dropped)| *dropped != base);
-        self.dropped
+        self.segments_pending_removal
+            .retain(|(_, dropped)| *dropped != base);
+        self.segments_pending_removal
             .push_back((now.instant + self.config.file_delete_delay_ms, base));
         self.flush.directory_changed = true;
         Ok(())
     }
 
-    // RENAME after_start_moved on_log_start_advanced
-    pub(crate) fn after_start_moved(&mut self) -> Result<(), LogError> {
+    pub(crate) fn on_log_start_advanced(&mut self) -> Result<(), LogError> {
         self.assert_invariants();
         let start = self.log_start;
         if self.epochs_mut()?.truncate_from_start(start) {
@@ -347,8 +359,7 @@ impl PartitionLog {
     /// Returns the timestamp that retention uses for a segment: its largest timestamp, as in Kafka.
     /// Uses the last append time instead if the timestamp is missing or more than `slack_ms` ahead
     /// of it.
-    // RENAME segment_time retention_timestamp
-    pub(crate) fn segment_time(
+    pub(crate) fn retention_timestamp(
         &mut self,
         index: usize,
         slack_ms: i64,
@@ -357,7 +368,7 @@ impl PartitionLog {
         let Some(segment) = self.segments.get(index) else {
             return Ok(Timestamp::NONE);
         };
-        let appended = segment.appended;
+        let appended = segment.last_append_time;
         Ok(
             if largest.0 < 0 || largest.0 > appended.0.saturating_add(slack_ms) {
                 appended
@@ -367,8 +378,3 @@ impl PartitionLog {
         )
     }
 }
-// RENAME all cut plan
-// RENAME all is_cut is_truncated
-// RENAME all own containing_index
-// RENAME all damage range
-// RENAME all located location

@@ -2,25 +2,23 @@
 
 use std::time::{Duration, Instant};
 
-use conformance::harness::brokers::Kind;
-use conformance::harness::process::{Run, signal};
+use conformance::harness::brokers::BrokerKind;
+use conformance::harness::process::{Run, send_signal};
 use conformance::{Failure, target};
 
 use crate::brokers::highwater;
 
 const STARTS: usize = 10;
 const TIMEOUT: Duration = Duration::from_secs(30);
-// RENAME READY READY_MESSAGE
-const READY: &str = "is ready";
+const READY_MESSAGE: &str = "is ready";
 
 /// Returns the startup times in milliseconds.
 pub(super) fn run() -> Result<Vec<f64>, Failure> {
-    (0..STARTS).map(start).collect()
+    (0..STARTS).map(measure_startup).collect()
 }
 
-// RENAME start measure_startup
-fn start(number: usize) -> Result<f64, Failure> {
-    let Kind::Highwater(program) = highwater() else {
+fn measure_startup(number: usize) -> Result<f64, Failure> {
+    let BrokerKind::Highwater(program) = highwater() else {
         return Err("expected a Highwater binary".to_owned());
     };
     let directory = target().join("brokers");
@@ -28,8 +26,8 @@ fn start(number: usize) -> Result<f64, Failure> {
     let log = directory.join(format!("dev-{}-{number}.log", std::process::id()));
     let begun = Instant::now();
     let mut running = Run::new(program).args(["dev"]).start(&log)?;
-    let took = loop {
-        if running.log_text().contains(READY) {
+    let elapsed = loop {
+        if running.log_text().contains(READY_MESSAGE) {
             break Ok(begun.elapsed());
         }
         if !running.is_alive() || begun.elapsed() > TIMEOUT {
@@ -38,10 +36,8 @@ fn start(number: usize) -> Result<f64, Failure> {
         std::thread::sleep(Duration::from_millis(1));
     };
     // SIGINT makes it stop its brokers and delete their data.
-    signal(running.id(), "INT")?;
+    send_signal(running.id(), "INT")?;
     running.wait(TIMEOUT);
     drop(std::fs::remove_file(&log));
-    took.map(|took| took.as_secs_f64() * 1000.0)
+    elapsed.map(|elapsed| elapsed.as_secs_f64() * 1000.0)
 }
-// RENAME all begun start
-// RENAME all took elapsed

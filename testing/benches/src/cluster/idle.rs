@@ -30,31 +30,27 @@ pub(super) fn run() -> Result<IdleUsage, Failure> {
     let admin = cluster.admin();
     for number in 0..TOPICS {
         let name = format!("idle-{number}");
-        admin.create(&NewTopic::spread(&name, PARTITIONS, 3))?;
+        admin.create(&NewTopic::auto_assigned(&name, PARTITIONS, 3))?;
         until(ISR_TIMEOUT, "all replicas are in sync", || {
             let partitions = admin.topic(&name)?.partitions;
-            let whole = partitions.iter().all(|partition| partition.isr.len() == 3);
-            Ok(whole.then_some(()))
+            let is_in_sync = partitions.iter().all(|partition| partition.isr.len() == 3);
+            Ok(is_in_sync.then_some(()))
         })?;
     }
     thread::sleep(SETTLE_TIME);
     let ids = cluster.brokers().into_iter();
     let processes: Vec<u32> = ids.filter_map(|id| cluster.process_id(id)).collect();
-    let used =
+    let cpu_times =
         || -> Result<Vec<f64>, Failure> { processes.iter().copied().map(cpu_seconds).collect() };
-    let (begun, before) = (Instant::now(), used()?);
+    let (start, before) = (Instant::now(), cpu_times()?);
     thread::sleep(MEASUREMENT_TIME);
-    let (time, after) = (begun.elapsed().as_secs_f64(), used()?);
-    let mut most = IdleUsage::default();
+    let (time, after) = (start.elapsed().as_secs_f64(), cpu_times()?);
+    let mut max_usage = IdleUsage::default();
     for (before, after) in before.iter().zip(&after) {
-        most.cpu_percent = most.cpu_percent.max((after - before) / time * 100.0);
+        max_usage.cpu_percent = max_usage.cpu_percent.max((after - before) / time * 100.0);
     }
     for process in processes {
-        most.megabytes = most.megabytes.max(resident_megabytes(process)?);
+        max_usage.megabytes = max_usage.megabytes.max(resident_megabytes(process)?);
     }
-    Ok(most)
+    Ok(max_usage)
 }
-// RENAME all whole is_in_sync
-// RENAME all begun start
-// RENAME all most max_usage
-// RENAME all used cpu_times

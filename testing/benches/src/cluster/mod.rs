@@ -22,8 +22,7 @@ const BURST_BYTES: usize = 256 << 20;
 /// Bytes written and deleted before each burst, so that no server pays for first-touch page faults.
 const WARM_BURST_BYTES: usize = 900 << 20;
 /// Number of unmeasured bursts per cluster.
-// RENAME WARM_ROUNDS WARM_UP_ROUNDS
-const WARM_ROUNDS: usize = 2;
+const WARM_UP_ROUNDS: usize = 2;
 
 /// CPU seconds per GB of all three processes, for each round.
 #[derive(Debug, Default)]
@@ -45,19 +44,19 @@ fn measure() -> Result<Costs, Failure> {
     let mut costs = Costs::default();
     let (floor, ours) = (Servers::floor()?, Servers::start_brokers(&highwater())?);
     let reference = match kafka().and_then(|kind| Servers::start_brokers(&kind)) {
-        Ok(side) => Some(side),
+        Ok(servers) => Some(servers),
         Err(error) => {
             costs.kafka_error = Some(error);
             None
         }
     };
-    let burst = |side: &Servers, topic: &str| {
+    let burst = |servers: &Servers, topic: &str| {
         warm_page_cache(WARM_BURST_BYTES)?;
-        side.burst(topic, &batch, BURST_BYTES)
+        servers.run_burst(topic, &batch, BURST_BYTES)
     };
-    for warmed in 0..WARM_ROUNDS {
-        burst(&floor, &format!("warm-{warmed}"))?;
-        burst(&ours, &format!("warm-{warmed}"))?;
+    for warm_up_round in 0..WARM_UP_ROUNDS {
+        burst(&floor, &format!("warm-{warm_up_round}"))?;
+        burst(&ours, &format!("warm-{warm_up_round}"))?;
     }
     if let Some(reference) = &reference {
         costs.kafka_warm_up_bursts = warm_kafka(reference, &batch)?;
@@ -86,26 +85,23 @@ pub(crate) fn floor_costs(bursts: usize) -> Result<Vec<f64>, Failure> {
     let (floor, batch) = (Servers::floor()?, batch());
     let burst = |_| {
         warm_page_cache(WARM_BURST_BYTES)?;
-        floor.burst("floor", &batch, BURST_BYTES)
+        floor.run_burst("floor", &batch, BURST_BYTES)
     };
     (0..bursts).map(burst).collect()
 }
 
 /// Runs bursts until Kafka's cost stops falling. Returns the number of bursts.
 fn warm_kafka(kafka: &Servers, batch: &Bytes) -> Result<usize, Failure> {
-    let mut warmth = WarmUp::new();
-    while !warmth.is_complete() {
-        let topic = format!("warm-{}", warmth.bursts());
-        let cost = kafka.burst(&topic, batch, BURST_BYTES)?;
+    let mut warm_up = WarmUp::new();
+    while !warm_up.is_complete() {
+        let topic = format!("warm-{}", warm_up.bursts());
+        let cost = kafka.run_burst(&topic, batch, BURST_BYTES)?;
         eprintln!("warming Kafka: {cost:.2}");
-        warmth.add(cost);
+        warm_up.add(cost);
     }
-    Ok(warmth.bursts())
+    Ok(warm_up.bursts())
 }
 
 fn median_or_zero(values: &[f64]) -> f64 {
     median(values).unwrap_or(0.0)
 }
-// RENAME all side servers
-// RENAME all warmed warm_up_round
-// RENAME all warmth warm_up

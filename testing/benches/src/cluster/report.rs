@@ -21,7 +21,7 @@ pub(crate) fn run(date: &str) -> Result<(), Failure> {
     let idle = idle::run()?;
     eprintln!("floor, ours, Kafka …");
     let costs = measure()?;
-    let goals = goals(&costs, idle, &dev);
+    let goals = evaluate_goals(&costs, idle, &dev);
     goals.iter().for_each(|goal| println!("{goal}"));
     write(
         Section::Cluster,
@@ -30,20 +30,25 @@ pub(crate) fn run(date: &str) -> Result<(), Failure> {
 }
 
 /// Returns a goal that is met if `measured` is below `limit`.
-fn upper_limit_goal(figure: &str, goal: &str, measured: f64, limit: f64, shown: String) -> Goal {
-    Goal::new(figure, goal, shown, Verdict::of(measured < limit))
+fn upper_limit_goal(
+    figure: &str,
+    goal: &str,
+    measured: f64,
+    limit: f64,
+    formatted: String,
+) -> Goal {
+    Goal::new(figure, goal, formatted, Verdict::of(measured < limit))
 }
 
-// RENAME goals evaluate_goals
-fn goals(costs: &Costs, idle: IdleUsage, dev: &[f64]) -> Vec<Goal> {
-    let ratio = |figure: &str, to: &[f64], limit: f64| {
-        let ratios = ratios(&costs.highwater, to);
+fn evaluate_goals(costs: &Costs, idle: IdleUsage, dev: &[f64]) -> Vec<Goal> {
+    let ratio = |figure: &str, baseline: &[f64], limit: f64| {
+        let ratios = ratios(&costs.highwater, baseline);
         let goal = format!("≤ {limit}");
         match (&costs.kafka_error, ratios.is_empty()) {
             (Some(error), true) => Goal::new(figure, goal, error, Verdict::Missing),
             _ => {
-                let met = Verdict::of(median_or_zero(&ratios) <= limit);
-                Goal::new(figure, goal, format_summary(&ratios, 2), met)
+                let verdict = Verdict::of(median_or_zero(&ratios) <= limit);
+                Goal::new(figure, goal, format_summary(&ratios, 2), verdict)
             }
         }
     };
@@ -123,6 +128,3 @@ fn format_report(date: &str, load_before: &str, costs: &Costs, goals: &[Goal]) -
     }
     text
 }
-// RENAME all shown formatted
-// RENAME all to baseline
-// RENAME all met verdict

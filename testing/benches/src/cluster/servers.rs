@@ -4,12 +4,12 @@ use std::path::PathBuf;
 
 use bytes::Bytes;
 use conformance::clients::wire::Connection;
-use conformance::harness::brokers::Kind;
+use conformance::harness::brokers::BrokerKind;
 use conformance::harness::cluster::{Cluster, Layout, NewTopic};
 use conformance::harness::process::BackgroundProcess;
 use conformance::{Failure, target};
 
-use crate::brokers::{new_log_request, run_self, start_floor};
+use crate::brokers::{new_log_request, spawn_self, start_floor};
 use crate::burst::{self, ServerKind};
 use crate::procfs::cpu_seconds;
 use crate::requests::{
@@ -18,8 +18,7 @@ use crate::requests::{
 
 const REPLICAS: usize = 3;
 /// Makes deleted topics free their disk space quickly.
-// RENAME SETTING SHORT_DELETE_DELAY
-const SETTING: &str = "log.segment.delete.delay.ms=1000";
+const SHORT_DELETE_DELAY: &str = "log.segment.delete.delay.ms=1000";
 
 pub(super) enum Servers {
     Floor {
@@ -40,12 +39,12 @@ impl Servers {
         let mut running = vec![leader];
         for number in 1..REPLICAS {
             let directory = directory.join(number.to_string());
-            let words = [
+            let args = [
                 "floor-follower",
                 &bootstrap,
                 &directory.display().to_string(),
             ];
-            running.push(run_self(&directory, &words)?);
+            running.push(spawn_self(&directory, &args)?);
         }
         Ok(Self::Floor {
             bootstrap,
@@ -55,8 +54,11 @@ impl Servers {
     }
 
     /// Starts three combined broker and controller nodes.
-    pub(super) fn start_brokers(kind: &Kind) -> Result<Self, Failure> {
-        let cluster = Cluster::start(kind, &Layout::combined(REPLICAS).with(SETTING))?;
+    pub(super) fn start_brokers(kind: &BrokerKind) -> Result<Self, Failure> {
+        let cluster = Cluster::start(
+            kind,
+            &Layout::combined(REPLICAS).with_setting(SHORT_DELETE_DELAY),
+        )?;
         Ok(Self::Brokers(Box::new(cluster)))
     }
 
@@ -73,17 +75,21 @@ impl Servers {
     }
 
     /// Produces `bytes` with `acks=all`, and returns the total CPU seconds per GB.
-    // RENAME burst run_burst
-    pub(super) fn burst(&self, topic: &str, batch: &Bytes, bytes: usize) -> Result<f64, Failure> {
+    pub(super) fn run_burst(
+        &self,
+        topic: &str,
+        batch: &Bytes,
+        bytes: usize,
+    ) -> Result<f64, Failure> {
         let (bootstrap, server_kind) = match self {
             Self::Floor { bootstrap, .. } => {
                 burst::produce(bootstrap, &[new_log_request()], 1, ServerKind::Floor)?;
                 (bootstrap.clone(), ServerKind::Floor)
             }
             Self::Brokers(cluster) => {
-                let place = NewTopic::placed(topic, &[&[0, 1, 2]]);
-                let place = place.with("min.insync.replicas", "2");
-                cluster.admin().create(&place)?;
+                let new_topic = NewTopic::with_assignment(topic, &[&[0, 1, 2]]);
+                let new_topic = new_topic.with("min.insync.replicas", "2");
+                cluster.admin().create(&new_topic)?;
                 let brokers = cluster.bootstrap();
                 let leader = brokers.split(',').next().unwrap_or_default().to_owned();
                 produce_with_retries(&mut Connection::open(&leader)?, topic, 0, batch)?;
@@ -116,5 +122,3 @@ impl Drop for Servers {
         }
     }
 }
-// RENAME all place new_topic
-// RENAME all words args

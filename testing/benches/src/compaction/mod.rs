@@ -6,7 +6,7 @@ mod updates;
 use std::time::{Duration, Instant};
 
 use conformance::Failure;
-use conformance::harness::brokers::{Broker, Kind};
+use conformance::harness::brokers::{Broker, BrokerKind};
 use conformance::harness::goal::{Goal, Verdict};
 
 use crate::brokers::{highwater, kafka};
@@ -108,12 +108,12 @@ impl Measurement {
 /// Runs the benchmark on the selected brokers. Fails if a broker fails or a goal is missed.
 pub(crate) fn run(options: &Options) -> Result<(), Failure> {
     let load = &options.load()?;
-    let mut all = Vec::new();
+    let mut measurements = Vec::new();
     if options.only != Some(Implementation::Kafka) {
-        all.push(measure(highwater(), load)?);
+        measurements.push(measure(highwater(), load)?);
     }
     if options.only != Some(Implementation::Highwater) {
-        all.push(measure(kafka()?, load)?);
+        measurements.push(measure(kafka()?, load)?);
     }
     println!(
         "{} updates of {} keys, {} per second, records of {} bytes",
@@ -123,7 +123,7 @@ pub(crate) fn run(options: &Options) -> Result<(), Failure> {
         "| broker | seconds | peak disk usage / live data | final state | read by the cleaner | \
          cleaner CPU time | per GB | whole process |\n|---|---|---|---|---|---|---|---|"
     );
-    for it in &all {
+    for it in &measurements {
         println!(
             "| {} | {:.0} | {:.2} | {} | {:.1} GB | {:.1} s | {:.2} s | {:.1} s |",
             it.name,
@@ -136,7 +136,7 @@ pub(crate) fn run(options: &Options) -> Result<(), Failure> {
             it.cpu_seconds
         );
     }
-    let goals = goals(&all);
+    let goals = evaluate_goals(&measurements);
     goals.iter().for_each(|goal| println!("{goal}"));
     match goals.iter().any(|goal| goal.verdict == Verdict::Missed) {
         true => Err("a compaction goal was missed".to_owned()),
@@ -144,9 +144,8 @@ pub(crate) fn run(options: &Options) -> Result<(), Failure> {
     }
 }
 
-// RENAME goals evaluate_goals
-fn goals(all: &[Measurement]) -> Vec<Goal> {
-    let Some(ours) = all.iter().find(|it| it.name == "Highwater") else {
+fn evaluate_goals(measurements: &[Measurement]) -> Vec<Goal> {
+    let Some(ours) = measurements.iter().find(|it| it.name == "Highwater") else {
         return Vec::new();
     };
     let mut goals = vec![
@@ -165,7 +164,7 @@ fn goals(all: &[Measurement]) -> Vec<Goal> {
             Verdict::of(ours.final_state_error.is_none()),
         ),
     ];
-    if let Some(reference) = all.iter().find(|it| it.name != ours.name) {
+    if let Some(reference) = measurements.iter().find(|it| it.name != ours.name) {
         let ratio = ours.cost() / reference.cost();
         goals.push(Goal::new(
             "CPU time per GB cleaned, relative to Kafka",
@@ -177,7 +176,7 @@ fn goals(all: &[Measurement]) -> Vec<Goal> {
     goals
 }
 
-fn measure(kind: Kind, load: &Load) -> Result<Measurement, Failure> {
+fn measure(kind: BrokerKind, load: &Load) -> Result<Measurement, Failure> {
     let name = kind.name();
     println!("{name}: {} updates", load.updates);
     let broker = Broker::start(kind, &SETTINGS)?;
@@ -189,42 +188,36 @@ fn measure(kind: Kind, load: &Load) -> Result<Measurement, Failure> {
     create_topic(&bootstrap, TOPIC, 1, &first)?;
     let live = load.keys as f64 * first.len() as f64 / updates.batch_records() as f64;
     let before = cpu_seconds(process)?;
-    let watch = Monitor::start(process, &broker.data().join(format!("{TOPIC}-0")));
-    let began = Instant::now();
+    let monitor = Monitor::start(process, &broker.data().join(format!("{TOPIC}-0")));
+    let start = Instant::now();
     updates.send(&bootstrap, TOPIC, load)?;
-    let seconds = began.elapsed().as_secs_f64();
-    wait_until_clean(&watch)?;
-    let watched = watch.stop();
-    let processor = cpu_seconds(process)? - before;
-    let wrong = updates.verify(&bootstrap, TOPIC).err();
+    let seconds = start.elapsed().as_secs_f64();
+    wait_until_clean(&monitor)?;
+    let stats = monitor.stop();
+    let cpu_time = cpu_seconds(process)? - before;
+    let error = updates.verify(&bootstrap, TOPIC).err();
     Ok(Measurement {
         name,
         seconds,
-        disk_ratio: watched.peak_disk_bytes as f64 / live,
-        cleaner: watched,
-        cpu_seconds: processor,
-        final_state_error: wrong,
+        disk_ratio: stats.peak_disk_bytes as f64 / live,
+        cleaner: stats,
+        cpu_seconds: cpu_time,
+        final_state_error: error,
     })
 }
 
-fn wait_until_clean(watch: &Monitor) -> Result<(), Failure> {
+fn wait_until_clean(monitor: &Monitor) -> Result<(), Failure> {
     let end = Instant::now() + CLEAN_TIMEOUT;
-    let mut last = (watch.bytes_read(), Instant::now());
+    let mut last = (monitor.bytes_read(), Instant::now());
     while last.1.elapsed() < QUIET_PERIOD {
         if Instant::now() > end {
             return Err("the log is still being cleaned".to_owned());
         }
         std::thread::sleep(Duration::from_millis(200));
-        let read = watch.bytes_read();
+        let read = monitor.bytes_read();
         if read - last.0 > QUIET_BYTES {
             last = (read, Instant::now());
         }
     }
     Ok(())
 }
-// RENAME all all measurements
-// RENAME all watch monitor
-// RENAME all watched stats
-// RENAME all processor cpu_time
-// RENAME all wrong error
-// RENAME all began start

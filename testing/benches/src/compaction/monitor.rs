@@ -35,29 +35,30 @@ pub(super) struct Monitor {
 
 impl Monitor {
     pub(super) fn start(process: u32, log: &Path) -> Self {
-        let seen = Arc::new(Mutex::new(CleanerStats::default()));
-        let is_over = Arc::new(AtomicBool::new(false));
-        let (shared, over, log) = (Arc::clone(&seen), Arc::clone(&is_over), log.to_owned());
+        let stats = Arc::new(Mutex::new(CleanerStats::default()));
+        let is_stopped = Arc::new(AtomicBool::new(false));
+        let (shared, stop_flag, log) =
+            (Arc::clone(&stats), Arc::clone(&is_stopped), log.to_owned());
         let thread = std::thread::spawn(move || {
             // Threads may exit, so the last sample of each one is kept.
             let mut threads = BTreeMap::new();
-            while !over.load(Ordering::Relaxed) {
+            while !stop_flag.load(Ordering::Relaxed) {
                 let disk = disk_usage(&log);
                 sample_threads(process, &mut threads);
                 let sum = threads.values().fold((0, 0.0), |sum, it: &ThreadUsage| {
                     (sum.0 + it.bytes_read, sum.1 + it.cpu_seconds)
                 });
                 {
-                    let mut seen = shared.lock().unwrap_or_else(PoisonError::into_inner);
-                    seen.peak_disk_bytes = seen.peak_disk_bytes.max(disk);
-                    (seen.bytes_read, seen.cpu_seconds) = sum;
+                    let mut stats = shared.lock().unwrap_or_else(PoisonError::into_inner);
+                    stats.peak_disk_bytes = stats.peak_disk_bytes.max(disk);
+                    (stats.bytes_read, stats.cpu_seconds) = sum;
                 }
                 std::thread::sleep(SAMPLE_INTERVAL);
             }
         });
         Self {
-            stats: seen,
-            is_stopped: is_over,
+            stats,
+            is_stopped,
             thread,
         }
     }
@@ -72,10 +73,10 @@ impl Monitor {
 
     pub(super) fn stop(self) -> CleanerStats {
         self.is_stopped.store(true, Ordering::Relaxed);
-        let seen = Arc::clone(&self.stats);
+        let stats = Arc::clone(&self.stats);
         // The samples remain valid if the thread panicked.
         drop(self.thread.join());
-        *seen.lock().unwrap_or_else(PoisonError::into_inner)
+        *stats.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -86,8 +87,8 @@ fn entries(directory: &Path) -> impl Iterator<Item = PathBuf> {
 
 /// Returns the bytes allocated to the files in a directory.
 fn disk_usage(log: &Path) -> u64 {
-    let found = entries(log).filter_map(|path| path.metadata().ok());
-    found.map(|found| found.blocks() * 512).sum()
+    let metadata = entries(log).filter_map(|path| path.metadata().ok());
+    metadata.map(|metadata| metadata.blocks() * 512).sum()
 }
 
 fn sample_threads(process: u32, threads: &mut BTreeMap<PathBuf, ThreadUsage>) {
@@ -115,7 +116,3 @@ fn sample_threads(process: u32, threads: &mut BTreeMap<PathBuf, ThreadUsage>) {
         }
     }
 }
-// RENAME all seen stats
-// RENAME all is_over is_stopped
-// RENAME all over stop_flag
-// RENAME all found metadata

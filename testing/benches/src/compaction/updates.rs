@@ -19,8 +19,7 @@ const BATCH_BYTES: usize = 64_000;
 pub(super) struct Updates {
     keys: u64,
     /// Sequence number of the latest update of each key, or 0 if there is none.
-    // RENAME newest latest_updates
-    newest: Vec<u64>,
+    latest_updates: Vec<u64>,
     next: u64,
     value: Vec<u8>,
 }
@@ -38,7 +37,7 @@ impl Updates {
         let value = (0..load.value_bytes).map(|at| u8::try_from(at * 131 % 251).unwrap_or(0));
         Self {
             keys: keys.max(1),
-            newest: vec![0; usize::try_from(keys.max(1)).unwrap_or(1)],
+            latest_updates: vec![0; usize::try_from(keys.max(1)).unwrap_or(1)],
             next: 1,
             value: value.collect(),
         }
@@ -58,7 +57,10 @@ impl Updates {
                 true => self.next - 1,
                 false => split_mix_64(self.next) % self.keys,
             };
-            if let Some(newest) = self.newest.get_mut(usize::try_from(key).unwrap_or(0)) {
+            if let Some(newest) = self
+                .latest_updates
+                .get_mut(usize::try_from(key).unwrap_or(0))
+            {
                 *newest = self.next;
             }
             if let Some(number) = self.value.first_chunk_mut() {
@@ -79,7 +81,7 @@ impl Updates {
     ) -> Result<(), Failure> {
         let mut client = Client::open(bootstrap)?;
         let (mut response, mut in_flight) = (Vec::new(), 0);
-        let (began, first) = (Instant::now(), self.next);
+        let (start, first) = (Instant::now(), self.next);
         while self.next <= load.updates {
             let frame = encode_frame(PRODUCE_VERSION, &produce(topic, 0, 1, &self.next_batch()))?;
             if in_flight == MAX_IN_FLIGHT {
@@ -90,7 +92,7 @@ impl Updates {
             client.send(&frame)?;
             in_flight += 1;
             let due = Duration::from_secs_f64((self.next - first) as f64 / load.rate as f64);
-            if let Some(early) = due.checked_sub(began.elapsed()) {
+            if let Some(early) = due.checked_sub(start.elapsed()) {
                 std::thread::sleep(early);
             }
         }
@@ -103,23 +105,24 @@ impl Updates {
 
     /// Reads the whole topic and checks that the last record of each key is its latest update.
     pub(super) fn verify(&self, bootstrap: &str, topic: &str) -> Result<(), Failure> {
-        let mut found = vec![0_u64; self.newest.len()];
+        let mut actual = vec![0_u64; self.latest_updates.len()];
         let mut malformed = 0;
         read(bootstrap, topic, Offset(0), |record| {
             let number =
                 |bytes: Option<Bytes>| bytes?.first_chunk().copied().map(u64::from_be_bytes);
             let key = number(record.key).and_then(|key| usize::try_from(key).ok());
-            match (key.and_then(|key| found.get_mut(key)), number(record.value)) {
+            match (
+                key.and_then(|key| actual.get_mut(key)),
+                number(record.value),
+            ) {
                 (Some(newest), Some(update)) => *newest = update,
                 _ => malformed += 1,
             }
         })?;
-        let pairs = found.iter().zip(&self.newest);
+        let pairs = actual.iter().zip(&self.latest_updates);
         match pairs.filter(|(one, other)| one != other).count() + malformed {
             0 => Ok(()),
             count => Err(format!("{count} of {} keys are wrong", self.keys)),
         }
     }
 }
-// RENAME all began start
-// RENAME all found actual

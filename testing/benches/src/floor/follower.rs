@@ -27,25 +27,25 @@ fn follow(leader: &str, directory: &Path) -> std::io::Result<()> {
     let mut generation = 0;
     let mut buffer = vec![0; HEADER_BYTES + FETCH_BYTES];
     loop {
-        stream.write_all(&request(generation, log.end))?;
+        stream.write_all(&build_fetch_request(generation, log.end))?;
         let bytes = receive(&mut stream, &mut buffer)?;
         let response = buffer.get(..bytes).unwrap_or_default();
         let (head, body) = response.split_at_checked(HEADER_BYTES).unwrap_or_default();
-        let named = head.get(4..).and_then(<[u8]>::first_chunk);
-        let named = u32::from_be_bytes(*named.ok_or(ErrorKind::InvalidData)?);
-        if named == generation {
+        let leader_generation = head.get(4..).and_then(<[u8]>::first_chunk);
+        let leader_generation =
+            u32::from_be_bytes(*leader_generation.ok_or(ErrorKind::InvalidData)?);
+        if leader_generation == generation {
             std::hint::black_box(crc32c::crc32c(body));
             log.append(body)?;
         } else {
-            generation = named;
+            generation = leader_generation;
             log.clear()?;
         }
     }
 }
 
 /// Returns a fetch request, padded to the size of a broker's incremental fetch for one partition.
-// RENAME request build_fetch_request
-fn request(generation: u32, position: u64) -> Vec<u8> {
+fn build_fetch_request(generation: u32, position: u64) -> Vec<u8> {
     let length = u32::try_from(REPLICATE_BYTES).unwrap_or(0);
     let mut request = length.to_be_bytes().to_vec();
     request.extend_from_slice(&REPLICATE);
@@ -57,18 +57,15 @@ fn request(generation: u32, position: u64) -> Vec<u8> {
 
 /// Reads one complete response and returns its length.
 fn receive(stream: &mut TcpStream, buffer: &mut [u8]) -> std::io::Result<usize> {
-    let (mut have, mut whole) = (0, HEADER_BYTES);
-    while have < whole {
-        match stream.read(buffer.get_mut(have..).unwrap_or_default())? {
+    let (mut received, mut total) = (0, HEADER_BYTES);
+    while received < total {
+        match stream.read(buffer.get_mut(received..).unwrap_or_default())? {
             0 => return Err(ErrorKind::UnexpectedEof.into()),
-            bytes => have += bytes,
+            bytes => received += bytes,
         }
-        if let Some(length) = buffer.first_chunk::<4>().filter(|_| have >= 4) {
-            whole = 4 + u32::from_be_bytes(*length) as usize;
+        if let Some(length) = buffer.first_chunk::<4>().filter(|_| received >= 4) {
+            total = 4 + u32::from_be_bytes(*length) as usize;
         }
     }
-    Ok(whole)
+    Ok(total)
 }
-// RENAME all named leader_generation
-// RENAME all have received
-// RENAME all whole total

@@ -120,8 +120,8 @@ fn serve(port: &str, directory: &Path, followers: usize) -> std::io::Result<()> 
         events.clear();
         epoll::wait(&poll, spare_capacity(&mut events), None)?;
         for event in &events {
-            let name = event.data.u64();
-            if name == LISTENER {
+            let id = event.data.u64();
+            if id == LISTENER {
                 let peer = Peer::accept(next_peer, &listener)?;
                 let flags = epoll::EventFlags::IN | epoll::EventFlags::OUT | epoll::EventFlags::ET;
                 epoll::add(
@@ -132,43 +132,43 @@ fn serve(port: &str, directory: &Path, followers: usize) -> std::io::Result<()> 
                 )?;
                 peers.insert(next_peer, peer);
                 next_peer += 1;
-            } else if let Some(peer) = peers.get_mut(&name) {
+            } else if let Some(peer) = peers.get_mut(&id) {
                 let flags = event.flags;
                 peer.readable |= flags.contains(epoll::EventFlags::IN);
-                poll_peer(&mut peers, name, &mut leader);
+                poll_peer(&mut peers, id, &mut leader);
             }
         }
         // A request on one connection may complete requests that wait on others.
         loop {
             let due =
-                |(name, peer): (&u64, &Peer)| peer.has_completed_request(&leader).then_some(*name);
+                |(id, peer): (&u64, &Peer)| peer.has_completed_request(&leader).then_some(*id);
             let due: Vec<u64> = peers.iter().filter_map(due).collect();
             if due.is_empty() {
                 break;
             }
-            for name in due {
-                poll_peer(&mut peers, name, &mut leader);
+            for id in due {
+                poll_peer(&mut peers, id, &mut leader);
             }
         }
     }
 }
 
-fn poll_peer(peers: &mut BTreeMap<u64, Peer>, name: u64, leader: &mut Leader) {
-    let peer = peers.get_mut(&name);
+fn poll_peer(peers: &mut BTreeMap<u64, Peer>, id: u64, leader: &mut Leader) {
+    let peer = peers.get_mut(&id);
     if peer.is_some_and(|peer| !peer.poll(leader).unwrap_or(false)) {
-        peers.remove(&name);
-        leader.positions.remove(&name);
+        peers.remove(&id);
+        leader.positions.remove(&id);
     }
 }
 
 impl Peer {
-    fn accept(name: u64, listener: &TcpListener) -> std::io::Result<Self> {
+    fn accept(id: u64, listener: &TcpListener) -> std::io::Result<Self> {
         let (stream, _) = listener.accept()?;
         stream.set_nonblocking(true)?;
         stream.set_nodelay(true)?;
         sockopt::set_socket_send_buffer_size(&stream, SEND_BUFFER_BYTES)?;
         Ok(Self {
-            id: name,
+            id,
             stream,
             buffer: vec![0; 2 * RECEIVE_BYTES],
             buffer_start: 0,
@@ -282,11 +282,11 @@ impl Peer {
 
     /// Handles the next buffered request. Returns `false` if no complete request is buffered.
     fn handle_next_request(&mut self, leader: &mut Leader) -> std::io::Result<bool> {
-        let held = self
+        let buffered = self
             .buffer
             .get(self.buffer_start..self.buffer_end)
             .unwrap_or_default();
-        let Some((length, rest)) = held.split_first_chunk::<4>() else {
+        let Some((length, rest)) = buffered.split_first_chunk::<4>() else {
             return Ok(false);
         };
         let length = u32::from_be_bytes(*length) as usize;
@@ -366,5 +366,3 @@ fn parse_follower_fetch(request: &[u8]) -> Option<FollowerFetch> {
         position: u64::from_be_bytes(*position),
     })
 }
-// RENAME all name id
-// RENAME all held buffered

@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use conformance::Failure;
-use conformance::harness::brokers::Kind;
+use conformance::harness::brokers::BrokerKind;
 use conformance::harness::cluster::{
     Cluster, Controllers, Layout, NewTopic, Node, Security, until,
 };
@@ -50,8 +50,8 @@ pub(super) struct Sample {
 
 impl Sample {
     /// Returns a value proportional to the metric, for comparing samples of the same workload.
-    pub(super) fn value(&self, figure: Metric) -> f64 {
-        match figure {
+    pub(super) fn value(&self, metric: Metric) -> f64 {
+        match metric {
             Metric::Cpu => self.cpu_seconds,
             Metric::Throughput => 1.0 / self.seconds,
             Metric::P99 => self.latencies_ms[1],
@@ -101,10 +101,11 @@ pub(super) struct Harness {
 }
 
 impl Harness {
-    pub(super) fn start(kind: &Kind, java: &Java, python: &Python) -> Result<Self, Failure> {
-        let mut layout = SETTINGS
-            .into_iter()
-            .fold(Layout::combined(3).secured(Security::Ssl), Layout::with);
+    pub(super) fn start(kind: &BrokerKind, java: &Java, python: &Python) -> Result<Self, Failure> {
+        let mut layout = SETTINGS.into_iter().fold(
+            Layout::combined(3).secured(Security::Ssl),
+            Layout::with_setting,
+        );
         // Multiple controllers would hold an election after each pause.
         layout.controllers = Controllers::First(1);
         let mut cluster = Cluster::prepare(kind, &layout)?;
@@ -115,8 +116,8 @@ impl Harness {
         }
         cluster.launch()?;
         let log = cluster.dir().join("clients.log");
-        let load = || java.sized_broker("1g", "Load");
-        let mut side = Self {
+        let load = || java.broker_with_heap("1g", "Load");
+        let mut harness = Self {
             java_client: load().args([cluster.bootstrap()]).start_interactive(&log)?,
             tls_client: cluster.client(load()).start_interactive(&log)?,
             librdkafka: python
@@ -127,37 +128,37 @@ impl Harness {
             java: java.clone(),
             topics: 0,
         };
-        side.for_each_node(Node::pause)?;
-        Ok(side)
+        harness.for_each_node(Node::pause)?;
+        Ok(harness)
     }
 
     fn for_each_node(
         &mut self,
-        act: impl Fn(&mut Node) -> Result<(), Failure>,
+        action: impl Fn(&mut Node) -> Result<(), Failure>,
     ) -> Result<(), Failure> {
         let mut ids = self.cluster.brokers().into_iter();
-        ids.try_for_each(|id| act(self.cluster.node(id)?))
+        ids.try_for_each(|id| action(self.cluster.node(id)?))
     }
 
     /// Measures a workload once, on a new topic. `rate` is in records per second.
-    pub(super) fn measure(&mut self, row: &Row, pace: u32) -> Result<Sample, Failure> {
+    pub(super) fn measure(&mut self, row: &Row, rate: u32) -> Result<Sample, Failure> {
         self.for_each_node(Node::resume)?;
         self.topics += 1;
         let name = format!("load-{}", self.topics);
-        let mut topic = NewTopic::spread(&name, row.partitions, row.replicas);
+        let mut topic = NewTopic::auto_assigned(&name, row.partitions, row.replicas);
         if row.is_flushed {
             topic = topic.with("flush.messages", "1");
         }
         self.cluster.admin().create(&topic)?;
         warm_page_cache(WARM_BYTES)?;
-        let sample = self.run(row, &name, pace)?;
+        let sample = self.run(row, &name, rate)?;
         self.cluster.admin().delete(&name)?;
         self.for_each_node(|node| wait_for_topic_deletion(node))?;
         self.for_each_node(Node::pause)?;
         Ok(sample)
     }
 
-    fn run(&mut self, row: &Row, topic: &str, pace: u32) -> Result<Sample, Failure> {
+    fn run(&mut self, row: &Row, topic: &str, rate: u32) -> Result<Sample, Failure> {
         let line = |load: &str, last: u32| {
             format!("{load} {topic} {} {} {last}", row.records, row.record_bytes)
         };
@@ -168,11 +169,11 @@ impl Harness {
             }
             Load::PerfTest => return measure_brokers(&self.cluster, || self.perf_test(row, topic)),
             Load::Consume => {
-                self.run(&BASE, topic, pace)?;
+                self.run(&BASE, topic, rate)?;
                 format!("consume {topic} {}", row.records)
             }
-            Load::Paced => line("paced", pace),
-            Load::Transact(each) => line("transact", each),
+            Load::Paced => line("paced", rate),
+            Load::Transact(records_per_transaction) => line("transact", records_per_transaction),
             Load::Idle(count) => {
                 let _open = open_connections(&self.cluster.bootstrap(), count)?;
                 // Let the brokers finish accepting the connections.
@@ -196,21 +197,21 @@ impl Harness {
     fn perf_test(&self, row: &Row, topic: &str) -> Result<Sample, Failure> {
         let tool = self
             .java
-            .sized_broker("512m", "org.apache.kafka.tools.ProducerPerformance");
+            .broker_with_heap("512m", "org.apache.kafka.tools.ProducerPerformance");
         let run = tool
             .args(["--bootstrap-server", &self.cluster.bootstrap()])
             .args(["--topic", topic, "--throughput", "-1"])
             .args(["--num-records", &row.records.to_string()])
             .args(["--record-size", &row.record_bytes.to_string()]);
-        let printed = run
+        let output = run
             .timeout_seconds(TIMEOUT.as_secs())
             .output()?
             .success()?
             .text();
-        printed
+        output
             .lines()
             .find_map(Sample::parse_perf_test_output)
-            .ok_or(printed)
+            .ok_or(output)
     }
 }
 
@@ -234,11 +235,11 @@ fn measure_brokers(
     cluster: &Cluster,
     run: impl FnOnce() -> Result<Sample, Failure>,
 ) -> Result<Sample, Failure> {
-    let sum = |of: fn(u32) -> Result<f64, Failure>| {
+    let sum = |measure: fn(u32) -> Result<f64, Failure>| {
         cluster
             .process_ids()
             .into_iter()
-            .map(of)
+            .map(measure)
             .sum::<Result<f64, _>>()
     };
     let before = sum(cpu_seconds)?;
@@ -283,10 +284,3 @@ mod tests {
         }
     }
 }
-// RENAME all figure metric
-// RENAME all side harness
-// RENAME all act action
-// RENAME all pace rate
-// RENAME all of measure
-// RENAME all each records_per_transaction
-// RENAME all printed output

@@ -54,59 +54,64 @@ pub(crate) struct Options {
 
 /// Measures the selected workloads. A full run of all workloads also updates the manual.
 pub(crate) fn run(options: &Options) -> Result<(), Failure> {
-    let effort = if options.quick { QUICK } else { FULL };
+    let run_counts = if options.quick { QUICK } else { FULL };
     let names = &options.rows;
     let rows = ROWS
         .into_iter()
         .filter(|row| names.is_empty() || names.iter().any(|name| name == row.name));
-    let all = compare(rows, effort)?;
-    let text = page::tables(&all, &floor_costs(effort.pairs_with_goal)?);
+    let results = compare(rows, run_counts)?;
+    let text = page::tables(&results, &floor_costs(run_counts.pairs_with_goal)?);
     println!("{text}");
-    page::goals(&all).iter().for_each(|goal| println!("{goal}"));
-    if effort == FULL && names.is_empty() {
+    page::goals(&results)
+        .iter()
+        .for_each(|goal| println!("{goal}"));
+    if run_counts == FULL && names.is_empty() {
         page::write(&text)?;
     }
     write_report("kafka.md", &text)
 }
 
-fn compare(rows: impl Iterator<Item = Row>, effort: RunCounts) -> Result<Vec<RowSamples>, Failure> {
+fn compare(
+    rows: impl Iterator<Item = Row>,
+    run_counts: RunCounts,
+) -> Result<Vec<RowSamples>, Failure> {
     let java = tools::java().map_err(|missing| missing.to_string())?;
     let python = tools::python().map_err(|missing| missing.to_string())?;
     let mut ours = Harness::start(&highwater(), &java, &python)?;
     let mut reference = Harness::start(&kafka()?, &java, &python)?;
-    let mut measure = |row: Row, pairs: usize, pace: u32| {
+    let mut measure = |row: Row, pairs: usize, rate: u32| {
         let mut measured = RowSamples {
             row,
             highwater: Vec::new(),
             kafka: Vec::new(),
         };
         for _ in 0..pairs {
-            let pair = (ours.measure(&row, pace)?, reference.measure(&row, pace)?);
+            let pair = (ours.measure(&row, rate)?, reference.measure(&row, rate)?);
             eprintln!("{}: {pair:.2?}", row.name);
             measured.highwater.push(pair.0);
             measured.kafka.push(pair.1);
         }
         Ok::<_, Failure>(measured)
     };
-    let mut pace = half_rate(&measure(BASE, effort.warm_ups, 0)?.kafka);
-    let mut all = Vec::new();
+    let mut rate = half_rate(&measure(BASE, run_counts.warm_ups, 0)?.kafka);
+    let mut results = Vec::new();
     for row in rows {
         // The base load does not warm up these code paths in Kafka.
         if row.is_encrypted || matches!(row.load, Load::Consume | Load::Paced | Load::Transact(_)) {
-            measure(row, effort.warm_ups / 6, pace)?;
+            measure(row, run_counts.warm_ups / 6, rate)?;
         }
         let pairs = if row.goals.is_empty() {
-            effort.pairs
+            run_counts.pairs
         } else {
-            effort.pairs_with_goal
+            run_counts.pairs_with_goal
         };
-        let measured = measure(row, pairs, pace)?;
+        let measured = measure(row, pairs, rate)?;
         if row.name == BASE.name {
-            pace = half_rate(&measured.kafka);
+            rate = half_rate(&measured.kafka);
         }
-        all.push(measured);
+        results.push(measured);
     }
-    Ok(all)
+    Ok(results)
 }
 
 /// Returns half the median throughput of the base workload's samples, in records per second.
@@ -117,6 +122,3 @@ fn half_rate(samples: &[Sample]) -> u32 {
         .collect();
     (median(&rates).unwrap_or(0.0) / 2.0) as u32
 }
-// RENAME all effort run_counts
-// RENAME all all results
-// RENAME all pace rate

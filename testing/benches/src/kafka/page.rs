@@ -13,26 +13,23 @@ use crate::procfs::describe_machine;
 use crate::statistics::{format_summary, median, ratios};
 
 const PAGE: &str = "docs/performance.md";
-// RENAME BEGIN SECTION_START
-const BEGIN: &str = "### Figures\n";
-// RENAME END SECTION_END
-const END: &str = "### CPU profile\n";
+const SECTION_START: &str = "### Figures\n";
+const SECTION_END: &str = "### CPU profile\n";
 
 impl RowSamples {
     /// Returns the ratio of Highwater's result to Kafka's for each pair of runs.
-    fn ratios(&self, figure: Metric) -> Vec<f64> {
-        let of = |samples: &[Sample]| {
+    fn ratios(&self, metric: Metric) -> Vec<f64> {
+        let values = |samples: &[Sample]| {
             samples
                 .iter()
-                .map(|it| it.value(figure))
+                .map(|it| it.value(metric))
                 .collect::<Vec<_>>()
         };
-        ratios(&of(&self.highwater), &of(&self.kafka))
+        ratios(&values(&self.highwater), &values(&self.kafka))
     }
 
     /// Formats the medians as `Highwater / Kafka`.
-    // RENAME both format_medians
-    fn both(&self, digits: usize, value: impl Fn(&Sample) -> f64) -> String {
+    fn format_medians(&self, digits: usize, value: impl Fn(&Sample) -> f64) -> String {
         let medians = [&self.highwater, &self.kafka].map(|samples| {
             let values: Vec<f64> = samples.iter().map(&value).collect();
             format!("{:.digits$}", median(&values).unwrap_or(0.0))
@@ -40,35 +37,33 @@ impl RowSamples {
         medians.join(" / ")
     }
 
-    // RENAME cost cost_columns
-    fn cost(&self) -> [String; 4] {
+    fn cost_columns(&self) -> [String; 4] {
         let records = f64::from(self.row.records);
         let gigabytes = records * f64::from(self.row.record_bytes) / 1e9;
         let (per_record, per_gigabyte) = match self.row.load {
             Load::Idle(_) => (
-                self.both(1, |it| 100.0 * it.cpu_seconds / it.seconds) + " % of a core",
+                self.format_medians(1, |it| 100.0 * it.cpu_seconds / it.seconds) + " % of a core",
                 "–".to_owned(),
             ),
             _ => (
-                self.both(2, |it| it.cpu_seconds * 1e6 / records),
-                self.both(2, |it| it.cpu_seconds / gigabytes),
+                self.format_medians(2, |it| it.cpu_seconds * 1e6 / records),
+                self.format_medians(2, |it| it.cpu_seconds / gigabytes),
             ),
         };
         [
             per_record,
             per_gigabyte,
             format_summary(&self.ratios(Metric::Cpu), 2),
-            self.both(0, |it| it.megabytes),
+            self.format_medians(0, |it| it.megabytes),
         ]
     }
 
-    // RENAME speed speed_columns
-    fn speed(&self) -> [String; 5] {
-        let [p50, p99, p999] = [0, 1, 2].map(|place| match self.row.load {
+    fn speed_columns(&self) -> [String; 5] {
+        let [p50, p99, p999] = [0, 1, 2].map(|index| match self.row.load {
             Load::Consume => "–".to_owned(),
-            _ => self.both(0, |it| it.latencies_ms[place]),
+            _ => self.format_medians(0, |it| it.latencies_ms[index]),
         });
-        let rate = self.both(0, |it| f64::from(self.row.records) / it.seconds / 1000.0);
+        let rate = self.format_medians(0, |it| f64::from(self.row.records) / it.seconds / 1000.0);
         [
             rate,
             format_summary(&self.ratios(Metric::Throughput), 1),
@@ -78,16 +73,16 @@ impl RowSamples {
         ]
     }
 
-    fn goal(&self, figure: Metric, limit: f64) -> Goal {
-        let ratios = self.ratios(figure);
-        let (name, is_least) = match figure {
+    fn goal(&self, metric: Metric, limit: f64) -> Goal {
+        let ratios = self.ratios(metric);
+        let (name, is_minimum) = match metric {
             Metric::Cpu => ("processor time", false),
             Metric::Throughput => ("throughput", true),
             Metric::P99 => ("p99", false),
             Metric::Memory => ("memory", false),
         };
         let is_met = |ratio| {
-            if is_least {
+            if is_minimum {
                 ratio >= limit
             } else {
                 ratio <= limit
@@ -95,25 +90,25 @@ impl RowSamples {
         };
         Goal::new(
             format!("{}: {name}", self.row.title),
-            format!("at {} {limit}", if is_least { "least" } else { "most" }),
+            format!("at {} {limit}", if is_minimum { "least" } else { "most" }),
             format_summary(&ratios, 2),
             median(&ratios).map_or(Verdict::Missing, |ratio| Verdict::of(is_met(ratio))),
         )
     }
 }
 
-pub(super) fn goals(all: &[RowSamples]) -> Vec<Goal> {
-    let of_rows = all.iter().flat_map(|it| {
+pub(super) fn goals(results: &[RowSamples]) -> Vec<Goal> {
+    let of_rows = results.iter().flat_map(|it| {
         it.row
             .goals
             .iter()
-            .map(|(figure, limit)| it.goal(*figure, *limit))
+            .map(|(metric, limit)| it.goal(*metric, *limit))
     });
     of_rows.collect()
 }
 
 /// Formats all figures as Markdown. `floor` is the cost of the baseline in CPU seconds per GB.
-pub(super) fn tables(all: &[RowSamples], floor: &[f64]) -> String {
+pub(super) fn tables(results: &[RowSamples], floor: &[f64]) -> String {
     let mut text = format!(
         "Measured against Kafka {KAFKA_VERSION} on {}.\nIn the same run, three baselines took {} \
          CPU seconds per GB.\n",
@@ -122,19 +117,24 @@ pub(super) fn tables(all: &[RowSamples], floor: &[f64]) -> String {
     );
     text += "\n| cost of all brokers | pairs | CPU µs per record | CPU s per GB | ratio | memory \
              in MB |\n|---|---|---|---|---|---|\n";
-    for it in all {
+    for it in results {
         let _ = writeln!(
             text,
             "| {} | {} | {} |",
             it.row.title,
             it.kafka.len(),
-            it.cost().join(" | ")
+            it.cost_columns().join(" | ")
         );
     }
     text += "\n| speed | 1,000 records per s | ratio | p50 in ms | p99 | p99.9 \
              |\n|---|---|---|---|---|---|\n";
-    for it in all.iter().filter(|it| it.row.records > 0) {
-        let _ = writeln!(text, "| {} | {} |", it.row.title, it.speed().join(" | "));
+    for it in results.iter().filter(|it| it.row.records > 0) {
+        let _ = writeln!(
+            text,
+            "| {} | {} |",
+            it.row.title,
+            it.speed_columns().join(" | ")
+        );
     }
     text
 }
@@ -143,16 +143,17 @@ pub(super) fn tables(all: &[RowSamples], floor: &[f64]) -> String {
 pub(super) fn write(tables: &str) -> Result<(), Failure> {
     let (path, failed) = (root().join(PAGE), |error| format!("{PAGE}: {error}"));
     let page = std::fs::read_to_string(&path).map_err(failed)?;
-    let page =
-        replaced(&page, tables).ok_or_else(|| format!("{PAGE} lacks the lines\n{BEGIN}{END}"))?;
+    let page = replace_tables(&page, tables)
+        .ok_or_else(|| format!("{PAGE} lacks the lines\n{SECTION_START}{SECTION_END}"))?;
     std::fs::write(&path, page).map_err(failed)
 }
 
-// RENAME replaced replace_tables
-fn replaced(page: &str, tables: &str) -> Option<String> {
-    let (before, rest) = page.split_once(BEGIN)?;
-    let (_, after) = rest.split_once(END)?;
-    Some(format!("{before}{BEGIN}\n{tables}\n{END}{after}"))
+fn replace_tables(page: &str, tables: &str) -> Option<String> {
+    let (before, rest) = page.split_once(SECTION_START)?;
+    let (_, after) = rest.split_once(SECTION_END)?;
+    Some(format!(
+        "{before}{SECTION_START}\n{tables}\n{SECTION_END}{after}"
+    ))
 }
 
 #[cfg(test)]
@@ -163,9 +164,12 @@ mod tests {
     #[test]
     fn manual_has_section_for_tables() {
         let page = std::fs::read_to_string(root().join(PAGE)).expect("the page");
-        let once = replaced(&page, "first tables\n").expect("a place");
+        let once = replace_tables(&page, "first tables\n").expect("a place");
         assert!(once.contains("first tables") && once.contains("## Failover"));
-        assert_eq!(replaced(&once, "second\n"), replaced(&page, "second\n"));
+        assert_eq!(
+            replace_tables(&once, "second\n"),
+            replace_tables(&page, "second\n")
+        );
     }
 
     #[test]
@@ -181,7 +185,7 @@ mod tests {
             kafka: vec![sample(10.0); 3],
         };
         let verdicts =
-            |figure, limits: [f64; 2]| limits.map(|limit| measured.goal(figure, limit).verdict);
+            |metric, limits: [f64; 2]| limits.map(|limit| measured.goal(metric, limit).verdict);
         assert_eq!(
             verdicts(Metric::Cpu, [0.21, 0.19]),
             [Verdict::Met, Verdict::Missed]
@@ -192,9 +196,3 @@ mod tests {
         );
     }
 }
-// RENAME all figure metric
-// RENAME all of values
-// RENAME all place index
-// RENAME all is_least is_minimum
-// RENAME all all results
-// RENAME all of_rows goals

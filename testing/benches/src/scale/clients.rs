@@ -9,7 +9,7 @@ use protocol::messages::heartbeat::HeartbeatRequest;
 use protocol::messages::join_group::{JoinGroupRequest, JoinGroupRequestProtocol};
 use protocol::messages::sync_group::SyncGroupRequest;
 
-use super::{STEP_TIMEOUT, print_memory, restart, step};
+use super::{STEP_TIMEOUT, measure_restarts, print_memory, run_step};
 use crate::brokers::highwater;
 use crate::requests::{open_connections, produce_with_retries, single_record};
 
@@ -22,28 +22,30 @@ pub(super) fn run() -> Result<(), Failure> {
     println!(
         "one broker, {CLIENTS} connections and groups; a start ends when all members were found"
     );
-    let layout = Layout::combined(1).with("group.initial.rebalance.delay.ms=0");
+    let layout = Layout::combined(1).with_setting("group.initial.rebalance.delay.ms=0");
     let mut cluster = Cluster::start(&highwater(), &layout)?;
-    cluster.admin().create(&NewTopic::spread(TOPIC, 1, 1))?;
+    cluster
+        .admin()
+        .create(&NewTopic::auto_assigned(TOPIC, 1, 1))?;
     until(STEP_TIMEOUT, "groups have a coordinator", || {
         cluster.admin().coordinator("any").map(Some)
     })?;
-    let mut open = step("connect", || {
+    let mut open = run_step("connect", || {
         open_connections(&cluster.bootstrap(), CLIENTS)
     })?;
     let batch = single_record(b"a record");
-    step("a record from each", || {
+    run_step("a record from each", || {
         open.iter_mut()
             .try_for_each(|it| produce_with_retries(it, TOPIC, 0, &batch))
     })?;
-    let heartbeats: Vec<_> = step("join", || {
+    let heartbeats: Vec<_> = run_step("join", || {
         open.iter_mut()
             .enumerate()
             .map(|(number, it)| join(it, number))
             .collect()
     })?;
     print_memory(&cluster)?;
-    restart(&mut cluster, |cluster| {
+    measure_restarts(&mut cluster, |cluster| {
         let mut connection = Connection::open(&cluster.bootstrap())?;
         heartbeats.iter().try_for_each(|heartbeat| {
             until(STEP_TIMEOUT, "a member is in its group", || {

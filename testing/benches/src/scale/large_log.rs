@@ -9,7 +9,7 @@ use conformance::clients::wire::Connection;
 use conformance::harness::cluster::{Cluster, Layout, NewTopic, until};
 use records::Batch;
 
-use super::{STEP_TIMEOUT, print_memory, restart, step};
+use super::{STEP_TIMEOUT, measure_restarts, print_memory, run_step};
 use crate::brokers::highwater;
 use crate::requests::{FETCH_VERSION, fetch, produce_with_retries, single_record};
 
@@ -28,7 +28,9 @@ pub(super) fn run() -> Result<(), Failure> {
          end were read"
     );
     let mut cluster = Cluster::start(&highwater(), &Layout::combined(1))?;
-    cluster.admin().create(&NewTopic::spread(TOPIC, 1, 1))?;
+    cluster
+        .admin()
+        .create(&NewTopic::auto_assigned(TOPIC, 1, 1))?;
     let bootstrap = cluster.bootstrap();
     let append = || {
         produce_with_retries(
@@ -42,10 +44,10 @@ pub(super) fn run() -> Result<(), Failure> {
     let node = cluster.node(0)?;
     node.stop()?;
     write_sparse_segments(&node.partition(TOPIC, 0)).map_err(|error| error.to_string())?;
-    step("first start, until a record is appended", || {
+    run_step("first start, until a record is appended", || {
         node.start().and_then(|()| append())
     })?;
-    restart(&mut cluster, |_| {
+    measure_restarts(&mut cluster, |_| {
         [0, END_OFFSET / 2 + 7, END_OFFSET - 1, END_OFFSET]
             .into_iter()
             .try_for_each(|offset| read(&bootstrap, offset.into()))
@@ -67,19 +69,19 @@ fn write_sparse_segments(log: &Path) -> std::io::Result<()> {
     for base in (0..SEGMENTS).map(|segment| segment * BATCHES) {
         let file = File::create(log.join(format!("{base:020}.log")))?;
         file.set_len(u64::from(BATCHES) * batch.len() as u64)?;
-        for place in 0..BATCHES {
-            head[..8].copy_from_slice(&u64::from(base + place).to_be_bytes());
-            file.write_all_at(&head, u64::from(place) * batch.len() as u64)?;
+        for index in 0..BATCHES {
+            head[..8].copy_from_slice(&u64::from(base + index).to_be_bytes());
+            file.write_all_at(&head, u64::from(index) * batch.len() as u64)?;
         }
     }
     // A clean shutdown leaves a producer snapshot at the log end offset. Write an empty one:
     // version, CRC and count.
     let snapshot = [&[0, 1][..], &crc32c::crc32c(&[0; 4]).to_be_bytes(), &[0; 4]].concat();
     fs::write(log.join(format!("{END_OFFSET:020}.snapshot")), snapshot)?;
-    let points = log.with_file_name("recovery-point-offset-checkpoint");
-    let text = fs::read_to_string(&points)?;
+    let checkpoint = log.with_file_name("recovery-point-offset-checkpoint");
+    let text = fs::read_to_string(&checkpoint)?;
     fs::write(
-        points,
+        checkpoint,
         text.replace(
             &format!("{TOPIC} 0 1\n"),
             &format!("{TOPIC} 0 {END_OFFSET}\n"),
@@ -98,12 +100,10 @@ fn read(bootstrap: &str, offset: i64) -> Result<(), Failure> {
                 .responses;
             let mut partitions = topics.into_iter().flat_map(|topic| topic.partitions);
             let batch =
-                partitions.find_map(|it| Batch::first(&it.records?.into_bytes().ok()?).ok());
+                partitions.find_map(|it| Batch::parse_first(&it.records?.into_bytes().ok()?).ok());
             Ok(batch
                 .filter(|it| it.header().base_offset.0 == offset && it.verify_crc().is_ok())
                 .map(drop))
         },
     )
 }
-// RENAME all place index
-// RENAME all points checkpoint

@@ -46,11 +46,10 @@ pub(crate) fn run(scenario: Option<Scenario>) -> Result<(), Failure> {
     }
 }
 
-// RENAME step run_step
-fn step<T>(name: &str, run: impl FnOnce() -> Result<T, Failure>) -> Result<T, Failure> {
-    let begun = Instant::now();
+fn run_step<T>(name: &str, run: impl FnOnce() -> Result<T, Failure>) -> Result<T, Failure> {
+    let start = Instant::now();
     let result = run().map_err(|error| format!("{name}: {error}"))?;
-    println!("  {name}: {:.2} s", begun.elapsed().as_secs_f64());
+    println!("  {name}: {:.2} s", start.elapsed().as_secs_f64());
     Ok(result)
 }
 
@@ -65,20 +64,18 @@ fn print_memory(cluster: &Cluster) -> Result<(), Failure> {
 
 /// Restarts a single broker after a kill and after a clean shutdown. After each start, `check`
 /// waits until all data is available.
-// RENAME restart measure_restarts
-fn restart(
+fn measure_restarts(
     cluster: &mut Cluster,
     check: impl Fn(&Cluster) -> Result<(), Failure>,
 ) -> Result<(), Failure> {
     let start = |name: &str, cluster: &mut Cluster| {
-        step(name, || {
+        run_step(name, || {
             cluster.node(0)?.start()?;
             check(cluster)
         })
     };
     cluster.node(0)?.kill();
     start("start after kill -9", cluster)?;
-    step("clean stop", || cluster.node(0).and_then(Node::stop))?;
+    run_step("clean stop", || cluster.node(0).and_then(Node::stop))?;
     start("start after a clean stop", cluster)
 }
-// RENAME all begun start

@@ -11,7 +11,7 @@ use protocol::messages::fetch::FetchPartition;
 use protocol::messages::produce::PartitionProduceData;
 use records::HEADER_LEN;
 
-use super::{STEP_TIMEOUT, print_memory, restart, step};
+use super::{STEP_TIMEOUT, measure_restarts, print_memory, run_step};
 use crate::brokers::highwater;
 use crate::requests::{FETCH_VERSION, PRODUCE_VERSION, fetch, produce, single_record};
 
@@ -36,15 +36,17 @@ impl Topics {
             batch: single_record(b"the first record"),
         };
         let create = |name: &String| {
-            cluster
-                .admin()
-                .create(&NewTopic::spread(name, PARTITIONS_PER_TOPIC, replicas))
+            cluster.admin().create(&NewTopic::auto_assigned(
+                name,
+                PARTITIONS_PER_TOPIC,
+                replicas,
+            ))
         };
-        step("create", || topics.names.iter().try_for_each(create))?;
-        step("first record into each", || {
+        run_step("create", || topics.names.iter().try_for_each(create))?;
+        run_step("first record into each", || {
             topics.for_each_leader(cluster, Self::write)
         })?;
-        step("consume", || topics.for_each_leader(cluster, Self::read))?;
+        run_step("consume", || topics.for_each_leader(cluster, Self::read))?;
         print_memory(cluster)?;
         Ok(topics)
     }
@@ -63,26 +65,29 @@ impl Topics {
             .zip(bootstrap.split(','))
             .collect();
         for name in &self.names {
-            let mut left: BTreeSet<i32> = (0..PARTITIONS_PER_TOPIC).collect();
+            let mut remaining: BTreeSet<i32> = (0..PARTITIONS_PER_TOPIC).collect();
             until(
                 STEP_TIMEOUT,
                 &format!("all partitions of {name} respond"),
                 || {
                     let view = cluster.admin().topic(name)?;
                     for (id, address) in &addresses {
-                        let led = view
+                        let led_partitions = view
                             .partitions
                             .iter()
-                            .filter(|it| it.leader == *id && left.contains(&it.partition));
-                        let led: Vec<i32> = led.map(|it| it.partition).collect();
-                        if led.is_empty() {
+                            .filter(|it| it.leader == *id && remaining.contains(&it.partition));
+                        let led_partitions: Vec<i32> =
+                            led_partitions.map(|it| it.partition).collect();
+                        if led_partitions.is_empty() {
                             continue;
                         }
-                        for done in send(self, &mut Connection::open(address)?, name, &led)? {
-                            left.remove(&done);
+                        for done in
+                            send(self, &mut Connection::open(address)?, name, &led_partitions)?
+                        {
+                            remaining.remove(&done);
                         }
                     }
-                    Ok(left.is_empty().then_some(()))
+                    Ok(remaining.is_empty().then_some(()))
                 },
             )?;
         }
@@ -126,13 +131,13 @@ impl Topics {
         request.topics[0].partitions = partitions.iter().map(from_start).collect();
         let topics = leader.call(FETCH_VERSION, &request)?.responses;
         let responses = topics.into_iter().flat_map(|topic| topic.partitions);
-        let whole = responses.filter_map(|it| {
+        let readable = responses.filter_map(|it| {
             let bytes = it.records?.into_bytes().ok()?;
             bytes
                 .ends_with(&self.batch[HEADER_LEN..])
                 .then_some(it.partition_index)
         });
-        Ok(whole.collect())
+        Ok(readable.collect())
     }
 
     fn wait_for_full_isr(&self, cluster: &Cluster) -> Result<(), Failure> {
@@ -152,13 +157,13 @@ pub(super) fn on_one_broker(partitions: i32) -> Result<(), Failure> {
     println!("one broker, {partitions} partitions; a start ends when all of them were read");
     let mut cluster = Cluster::start(&highwater(), &Layout::combined(1))?;
     let topics = Topics::create_and_write(&cluster, partitions, 1)?;
-    restart(&mut cluster, |cluster| {
+    measure_restarts(&mut cluster, |cluster| {
         topics.for_each_leader(cluster, Topics::read)
     })?;
-    step("second record into each", || {
+    run_step("second record into each", || {
         topics.for_each_leader(&cluster, Topics::write)
     })?;
-    step("clean stop after writing", || cluster.node(0)?.stop())
+    run_step("clean stop after writing", || cluster.node(0)?.stop())
 }
 
 pub(super) fn on_three_brokers(partitions: i32) -> Result<(), Failure> {
@@ -167,14 +172,14 @@ pub(super) fn on_three_brokers(partitions: i32) -> Result<(), Failure> {
     let topics = Topics::create_and_write(&cluster, partitions, 3)?;
     topics.wait_for_full_isr(&cluster)?;
     let victim = (cluster.active_controller()? + 1) % 3;
-    let led = cluster
+    let led_partitions = cluster
         .admin()
         .leaders()?
         .into_iter()
         .filter(|leader| *leader == victim)
         .count();
-    step(
-        &format!("kill -9, until its {led} partitions have other leaders"),
+    run_step(
+        &format!("kill -9, until its {led_partitions} partitions have other leaders"),
         || {
             cluster.node(victim)?.kill();
             until(STEP_TIMEOUT, "every partition has a live leader", || {
@@ -183,17 +188,14 @@ pub(super) fn on_three_brokers(partitions: i32) -> Result<(), Failure> {
             })
         },
     )?;
-    step("consume without it", || {
+    run_step("consume without it", || {
         topics.for_each_leader(&cluster, Topics::read)
     })?;
-    step("second record into each", || {
+    run_step("second record into each", || {
         topics.for_each_leader(&cluster, Topics::write)
     })?;
-    step("start, until all replicas are in sync", || {
+    run_step("start, until all replicas are in sync", || {
         cluster.node(victim)?.start()?;
         topics.wait_for_full_isr(&cluster)
     })
 }
-// RENAME all left remaining
-// RENAME all led led_partitions
-// RENAME all whole readable

@@ -4,7 +4,7 @@ use std::fmt::Write as _;
 
 use crate::harness::goal::{Goal, Verdict};
 use crate::report::{CheckStatus, Outcome, Tally};
-use crate::suites::third_party::unsupported;
+use crate::suites::third_party::unsupported_feature;
 use crate::today;
 
 /// Text in the names of checks that apply only to Kafka's log directory. The equivalent checks for
@@ -38,11 +38,11 @@ impl SuiteResults {
 
 impl Suite {
     fn kafka(&self) -> &[Outcome] {
-        self.kafka.as_ref().map_or(&[], |made| &made.outcomes)
+        self.kafka.as_ref().map_or(&[], |results| &results.outcomes)
     }
 
     fn ours(&self) -> &[Outcome] {
-        self.ours.as_ref().map_or(&[], |made| &made.outcomes)
+        self.ours.as_ref().map_or(&[], |results| &results.outcomes)
     }
 
     /// Returns the checks that Highwater fails or skips, except those that Kafka does not pass
@@ -56,9 +56,9 @@ impl Suite {
             .iter()
             .filter(|outcome| !passes(&outcome.status))
         {
-            let same_there =
-                ending(self.kafka(), &outcome.name).is_some_and(|theirs| !passes(theirs));
-            if !same_there && unsupported(&outcome.name, self.nodes).is_none() {
+            let kafka_fails_too =
+                find_status(self.kafka(), &outcome.name).is_some_and(|theirs| !passes(theirs));
+            if !kafka_fails_too && unsupported_feature(&outcome.name, self.nodes).is_none() {
                 worse.push(format!("{}: {}", outcome.name, outcome.status));
             }
         }
@@ -66,69 +66,72 @@ impl Suite {
             .kafka()
             .iter()
             .filter(|outcome| passes(&outcome.status));
-        let not_asked = passed.filter(|outcome| {
-            let asked = ending(self.ours(), &outcome.name).is_some()
+        let not_run = passed.filter(|outcome| {
+            let was_run = find_status(self.ours(), &outcome.name).is_some()
                 || outcome.name.contains(KAFKA_ONLY_MARKER);
-            self.ours.is_some() && !asked
+            self.ours.is_some() && !was_run
         });
-        worse.extend(not_asked.map(|outcome| format!("{}: not run", outcome.name)));
+        worse.extend(not_run.map(|outcome| format!("{}: not run", outcome.name)));
         worse
     }
 
     /// Summarizes the comparison as one line of the report.
     pub(super) fn goal(&self) -> Goal {
-        let tally = |made: &Option<SuiteResults>| {
-            made.as_ref()
-                .map_or("not run".to_owned(), |made| made.tally.to_string())
+        let tally = |results: &Option<SuiteResults>| {
+            results
+                .as_ref()
+                .map_or("not run".to_owned(), |results| results.tally.to_string())
         };
-        let apart = self
+        let unsupported_count = self
             .ours()
             .iter()
             .filter(|outcome| outcome.status != CheckStatus::Passed);
-        let apart = apart
-            .filter(|outcome| unsupported(&outcome.name, self.nodes).is_some())
+        let unsupported_count = unsupported_count
+            .filter(|outcome| unsupported_feature(&outcome.name, self.nodes).is_some())
             .count();
-        let apart = if apart == 0 {
+        let unsupported_count = if unsupported_count == 0 {
             String::new()
         } else {
-            format!(" ({apart} need unsupported features)")
+            format!(" ({unsupported_count} need unsupported features)")
         };
         let measured = format!(
-            "Kafka: {}; Highwater: {}{apart}",
+            "Kafka: {}; Highwater: {}{unsupported_count}",
             tally(&self.kafka),
             tally(&self.ours)
         );
-        let worse = self.regressions();
+        let regressions = self.regressions();
         let goal = "Highwater passes every check that Kafka passes";
         // If one side passes nothing, the setup is broken and the comparison is meaningless.
         let sides = [&self.kafka, &self.ours];
         let verdict = if sides
             .into_iter()
             .flatten()
-            .any(|made| made.tally.passed == 0)
+            .any(|results| results.tally.passed == 0)
         {
             Verdict::Missing
         } else {
-            Verdict::of(worse.is_empty())
+            Verdict::of(regressions.is_empty())
         };
-        Goal::new(&self.name, goal, measured, verdict).because(worse.join("; "))
+        Goal::new(&self.name, goal, measured, verdict).with_reason(regressions.join("; "))
     }
 }
 
-// RENAME ending find_status
-fn ending<'a>(outcomes: &'a [Outcome], name: &str) -> Option<&'a CheckStatus> {
-    let found = outcomes.iter().find(|outcome| outcome.name == name);
-    found.map(|outcome| &outcome.status)
+fn find_status<'a>(outcomes: &'a [Outcome], name: &str) -> Option<&'a CheckStatus> {
+    let matching = outcomes.iter().find(|outcome| outcome.name == name);
+    matching.map(|outcome| &outcome.status)
 }
 
 /// Returns the totals over all suites for the product that `side` selects.
 pub(super) fn tally(suites: &[Suite], side: fn(&Suite) -> Option<&SuiteResults>) -> Tally {
-    suites.iter().filter_map(side).map(|made| made.tally).sum()
+    suites
+        .iter()
+        .filter_map(side)
+        .map(|results| results.tally)
+        .sum()
 }
 
 /// Renders the Markdown report, with one table of suites and one of checks.
-// RENAME document render_report
-pub(super) fn document(versions: &[String], suites: &[Suite]) -> String {
+pub(super) fn render_report(versions: &[String], suites: &[Suite]) -> String {
     let mut text = String::from(
         "# Conformance\n\nThe same checks with the same clients against Kafka and against \
          Highwater, one broker each, written by `cargo xtask conformance`. Highwater must pass \
@@ -146,26 +149,29 @@ pub(super) fn document(versions: &[String], suites: &[Suite]) -> String {
     );
     let _ = writeln!(text, "| | Kafka | Highwater | |\n|---|---|---|---|");
     for suite in suites {
-        let side =
-            |made: &Option<SuiteResults>| made.as_ref().map(|made| made.tally).unwrap_or_default();
-        let (theirs, mine) = (side(&suite.kafka), side(&suite.ours));
+        let side = |results: &Option<SuiteResults>| {
+            results
+                .as_ref()
+                .map(|results| results.tally)
+                .unwrap_or_default()
+        };
+        let (theirs, highwater) = (side(&suite.kafka), side(&suite.ours));
         let _ = writeln!(
             text,
-            "| {} | {theirs} | {mine} | {} |",
+            "| {} | {theirs} | {highwater} | {} |",
             suite.name,
             suite.goal().verdict
         );
     }
     let theirs = tally(suites, |suite| suite.kafka.as_ref());
-    let mine = tally(suites, |suite| suite.ours.as_ref());
-    let _ = writeln!(text, "| all checks | {theirs} | {mine} | |\n");
-    text.push_str(&checks(suites));
+    let highwater = tally(suites, |suite| suite.ours.as_ref());
+    let _ = writeln!(text, "| all checks | {theirs} | {highwater} | |\n");
+    text.push_str(&render_checks_table(suites));
     text
 }
 
 /// Renders a table of each check's result on both sides.
-// RENAME checks render_checks_table
-pub(super) fn checks(suites: &[Suite]) -> String {
+pub(super) fn render_checks_table(suites: &[Suite]) -> String {
     let mut text = "| check | Kafka | Highwater |\n|---|---|---|\n".to_owned();
     for suite in suites {
         let mut names: Vec<&str> = suite
@@ -174,20 +180,23 @@ pub(super) fn checks(suites: &[Suite]) -> String {
             .map(|outcome| outcome.name.as_str())
             .collect();
         let ours = suite.ours().iter().map(|outcome| outcome.name.as_str());
-        names.extend(ours.filter(|name| ending(suite.kafka(), name).is_none()));
+        names.extend(ours.filter(|name| find_status(suite.kafka(), name).is_none()));
         for name in names {
             let cell =
-                |outcomes| ending(outcomes, name).map_or("–".to_owned(), ToString::to_string);
+                |outcomes| find_status(outcomes, name).map_or("–".to_owned(), ToString::to_string);
             let plain = |text: String| text.replace('|', "/").replace('\n', " ");
-            let mine = match (ending(suite.ours(), name), unsupported(name, suite.nodes)) {
+            let highwater = match (
+                find_status(suite.ours(), name),
+                unsupported_feature(name, suite.nodes),
+            ) {
                 (Some(CheckStatus::Passed), _) | (_, None) => cell(suite.ours()),
-                (_, Some(what)) => format!("needs an unsupported feature: {what}"),
+                (_, Some(feature)) => format!("needs an unsupported feature: {feature}"),
             };
             let _ = writeln!(
                 text,
                 "| {name} | {} | {} |",
                 plain(cell(suite.kafka())),
-                plain(mine)
+                plain(highwater)
             );
         }
     }
@@ -198,11 +207,10 @@ pub(super) fn checks(suites: &[Suite]) -> String {
 mod tests {
     use super::*;
 
-    // RENAME made suite_results
-    fn made(of: &[(&str, CheckStatus)]) -> Option<SuiteResults> {
-        let outcome = |(name, ending): &(&str, CheckStatus)| Outcome {
+    fn suite_results(of: &[(&str, CheckStatus)]) -> Option<SuiteResults> {
+        let outcome = |(name, status): &(&str, CheckStatus)| Outcome {
             name: (*name).to_owned(),
-            status: ending.clone(),
+            status: status.clone(),
         };
         Some(SuiteResults::of(of.iter().map(outcome).collect()))
     }
@@ -215,13 +223,12 @@ mod tests {
         Suite {
             name: "suite".to_owned(),
             nodes: 1,
-            kafka: made(kafka),
-            ours: made(ours),
+            kafka: suite_results(kafka),
+            ours: suite_results(ours),
         }
     }
 
-    // RENAME worse regressions_of
-    fn worse(kafka: &[(&str, CheckStatus)], ours: &[(&str, CheckStatus)]) -> Vec<String> {
+    fn regressions_of(kafka: &[(&str, CheckStatus)], ours: &[(&str, CheckStatus)]) -> Vec<String> {
         suite(kafka, ours).regressions()
     }
 
@@ -239,34 +246,28 @@ mod tests {
 
     #[test]
     fn check_that_also_fails_on_kafka_is_not_a_regression() {
-        assert!(worse(&[("a", failed())], &[("a", failed())]).is_empty());
-        assert!(worse(&[("a", failed())], &[("a", CheckStatus::Passed)]).is_empty());
+        assert!(regressions_of(&[("a", failed())], &[("a", failed())]).is_empty());
+        assert!(regressions_of(&[("a", failed())], &[("a", CheckStatus::Passed)]).is_empty());
         let skipped = CheckStatus::Skipped("no share groups".to_owned());
         assert_eq!(
-            worse(&[("a", CheckStatus::Passed)], &[("a", skipped)]),
+            regressions_of(&[("a", CheckStatus::Passed)], &[("a", skipped)]),
             ["a: skip: no share groups"]
         );
         assert_eq!(
-            worse(&[("a", CheckStatus::Passed)], &[("a", failed())]),
+            regressions_of(&[("a", CheckStatus::Passed)], &[("a", failed())]),
             ["a: FAIL: why"]
         );
-        assert_eq!(worse(&[], &[("a", failed())]), ["a: FAIL: why"]);
+        assert_eq!(regressions_of(&[], &[("a", failed())]), ["a: FAIL: why"]);
     }
 
     #[test]
     fn check_run_only_against_kafka_is_regression() {
-        assert_eq!(worse(&[("a", CheckStatus::Passed)], &[]), ["a: not run"]);
-        assert!(worse(&[("disk: Highwater opens it", CheckStatus::Passed)], &[]).is_empty());
+        assert_eq!(
+            regressions_of(&[("a", CheckStatus::Passed)], &[]),
+            ["a: not run"]
+        );
+        assert!(
+            regressions_of(&[("disk: Highwater opens it", CheckStatus::Passed)], &[]).is_empty()
+        );
     }
 }
-// RENAME all made results
-// RENAME all ending status
-// RENAME all worse regressions
-// RENAME all same_there kafka_fails_too
-// RENAME all not_asked not_run
-// RENAME all asked was_run
-// RENAME all apart unsupported_count
-// RENAME all found matching
-// RENAME all what feature
-// RENAME all mine highwater
-// RENAME all of statuses

@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use crate::harness::brokers::{Kind, highwater};
+use crate::harness::brokers::{BrokerKind, highwater};
 use crate::suites::differential::{self, RunOptions, Summary, Topology};
 use crate::tools;
 
@@ -24,22 +24,26 @@ pub(super) struct Options {
 }
 
 pub(super) fn run(options: &Options) -> Result<(), String> {
-    let shapes = &options.brokers;
-    let kafka = Kind::Kafka(tools::java().map_err(|missing| missing.to_string())?);
+    let topologies = &options.brokers;
+    let kafka = BrokerKind::Kafka(tools::java().map_err(|missing| missing.to_string())?);
     let ours = highwater()?;
     let mut failed = 0;
-    for shape in shapes {
-        let time = options
-            .minutes
-            .map(|minutes| share(Duration::from_secs(minutes * 60), *shape, shapes.len()));
-        let choice = RunOptions {
-            shape: *shape,
+    for topology in topologies {
+        let time = options.minutes.map(|minutes| {
+            time_for_topology(
+                Duration::from_secs(minutes * 60),
+                *topology,
+                topologies.len(),
+            )
+        });
+        let run_options = RunOptions {
+            topology: *topology,
             time,
             seed: options.seed,
             steps: options.steps.clone(),
         };
-        let summary = differential::run(&kafka, &ours, &choice)?;
-        print(*shape, choice.seed, &summary);
+        let summary = differential::run(&kafka, &ours, &run_options)?;
+        print_summary(*topology, run_options.seed, &summary);
         failed += summary.findings.len();
     }
     match failed {
@@ -50,21 +54,19 @@ pub(super) fn run(options: &Options) -> Result<(), String> {
 
 /// Returns a layout's share of the time. The single broker gets only a quarter because it is faster
 /// than a three-broker cluster.
-// RENAME share time_for_topology
-fn share(time: Duration, shape: Topology, shapes: usize) -> Duration {
-    match (shapes, shape) {
+fn time_for_topology(time: Duration, topology: Topology, topologies: usize) -> Duration {
+    match (topologies, topology) {
         (1, _) => time,
         (_, Topology::One) => time / 4,
         _ => time * 3 / 8,
     }
 }
 
-// RENAME print print_summary
-fn print(shape: Topology, seed: u64, summary: &Summary) {
+fn print_summary(topology: Topology, seed: u64, summary: &Summary) {
     println!(
         "brokers {}, from seed {seed}: {} sequences, {} requests, {} kinds of unintended \
          differences",
-        shape.name(),
+        topology.name(),
         summary.sequences,
         summary.requests,
         summary.findings.len()
@@ -73,6 +75,3 @@ fn print(shape: Topology, seed: u64, summary: &Summary) {
         println!("  intended, {times} times: {reason}");
     }
 }
-// RENAME all shape topology
-// RENAME all shapes topologies
-// RENAME all choice run_options

@@ -4,7 +4,7 @@
 use std::fmt::Write as _;
 
 use crate::clients::Clients;
-use crate::harness::brokers::{Kind, highwater};
+use crate::harness::brokers::{BrokerKind, highwater};
 use crate::harness::goal::{Goal, Verdict};
 use crate::report::{CheckStatus, Outcome};
 use crate::suites::interop;
@@ -31,18 +31,22 @@ pub(super) fn run(selected: &[String]) -> Result<(), String> {
     for outcome in &outcomes {
         // A Kafka broker under a Highwater controller is not supported, so that experiment may
         // fail.
-        let must = outcome.name.contains(REQUIRED_EXPERIMENT);
-        let held = outcome.status == CheckStatus::Passed;
-        missed += usize::from(must && !held);
-        let goal = if must { "it works" } else { "it is tried" };
+        let is_required = outcome.name.contains(REQUIRED_EXPERIMENT);
+        let passed = outcome.status == CheckStatus::Passed;
+        missed += usize::from(is_required && !passed);
+        let goal = if is_required {
+            "it works"
+        } else {
+            "it is tried"
+        };
         let figure = format!("interop: {}", outcome.name);
-        let verdict = Verdict::of(held || !must);
+        let verdict = Verdict::of(passed || !is_required);
         println!(
             "{}",
             Goal::new(figure, goal, outcome.status.to_string(), verdict)
         );
     }
-    write_report("interop.md", &document(&clients, &outcomes))?;
+    write_report("interop.md", &render_report(&clients, &outcomes))?;
     match missed {
         0 => Ok(()),
         _ => Err(format!("{missed} steps failed")),
@@ -52,10 +56,10 @@ pub(super) fn run(selected: &[String]) -> Result<(), String> {
 /// Runs both experiments with one Kafka release.
 fn run_experiments(
     version: &'static str,
-    ours: &Kind,
+    ours: &BrokerKind,
     clients: &Clients,
 ) -> Result<Vec<Outcome>, String> {
-    let kafka = Kind::Kafka(kafka_4(version).map_err(|missing| missing.to_string())?);
+    let kafka = BrokerKind::Kafka(kafka_4(version).map_err(|missing| missing.to_string())?);
     let experiments = [
         (
             REQUIRED_EXPERIMENT,
@@ -67,12 +71,12 @@ fn run_experiments(
         ),
     ];
     let mut outcomes = Vec::new();
-    for (name, made) in experiments {
-        let made = made.unwrap_or_else(|why| {
+    for (name, results) in experiments {
+        let results = results.unwrap_or_else(|reason| {
             let name = format!("{name}: the cluster comes up");
-            vec![Outcome::of::<()>(name, Err(why))]
+            vec![Outcome::of::<()>(name, Err(reason))]
         });
-        outcomes.extend(made.into_iter().map(|outcome| Outcome {
+        outcomes.extend(results.into_iter().map(|outcome| Outcome {
             name: format!("Kafka {version}, {}", outcome.name),
             ..outcome
         }));
@@ -80,8 +84,7 @@ fn run_experiments(
     Ok(outcomes)
 }
 
-// RENAME document render_report
-fn document(clients: &Clients, outcomes: &[Outcome]) -> String {
+fn render_report(clients: &Clients, outcomes: &[Outcome]) -> String {
     let mut text = format!(
         "# Among Kafka's nodes\n\nWritten by `cargo xtask conformance interop`. First, a \
          Highwater broker joins one Java controller and two Java brokers. Then a Java broker \
@@ -92,13 +95,13 @@ fn document(clients: &Clients, outcomes: &[Outcome]) -> String {
         clients.versions().join("; ")
     );
     for outcome in outcomes {
-        let said = outcome
+        let status = outcome
             .status
             .to_string()
             .replace('|', "/")
             .replace('\n', " ");
-        let said: String = said.chars().take(400).collect();
-        let _ = writeln!(text, "| {} | {said} |", outcome.name);
+        let status: String = status.chars().take(400).collect();
+        let _ = writeln!(text, "| {} | {status} |", outcome.name);
     }
     let _ = write!(
         text,
@@ -109,12 +112,7 @@ fn document(clients: &Clients, outcomes: &[Outcome]) -> String {
          or `__share_group_state` would hold its records and coordinate nothing.\n- \
          `flush.messages=1` holds on our replicas; Java replicas cannot promise that what they \
          acknowledge is flushed.\n",
-        interop::UNSUPPORTED.join("`, `")
+        interop::DISABLED_FEATURES.join("`, `")
     );
     text
 }
-// RENAME all must is_required
-// RENAME all held passed
-// RENAME all made results
-// RENAME all said status
-// RENAME all why reason

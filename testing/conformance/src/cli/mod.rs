@@ -15,7 +15,7 @@ use clap::{Parser, Subcommand, ValueEnum};
 
 use crate::Failure;
 use crate::clients::Clients;
-use crate::harness::brokers::{Kind, highwater};
+use crate::harness::brokers::{BrokerKind, highwater};
 use crate::harness::cluster::Store;
 use crate::report::Outcome;
 use crate::steps::Steps;
@@ -174,8 +174,8 @@ enum Product {
 /// The two products that a comparison runs against. A field is `None` if `--only` excludes that
 /// product.
 struct Brokers {
-    ours: Option<Kind>,
-    kafka: Option<Kind>,
+    ours: Option<BrokerKind>,
+    kafka: Option<BrokerKind>,
 }
 
 impl Brokers {
@@ -184,7 +184,7 @@ impl Brokers {
             clients
                 .java
                 .clone()
-                .map(Kind::Kafka)
+                .map(BrokerKind::Kafka)
                 .map_err(|missing| missing.to_string())
         };
         Ok(Self {
@@ -216,7 +216,7 @@ fn fail_if_any(problems: &[String]) -> Result<(), Failure> {
 
 fn compare_permissions() -> Result<(), Failure> {
     let java = tools::java().map_err(|missing| missing.to_string())?;
-    let kafka = permissions::run_cases(&Kind::Kafka(java.clone()), &java)?;
+    let kafka = permissions::run_cases(&BrokerKind::Kafka(java.clone()), &java)?;
     let ours = permissions::run_cases(&highwater()?, &java)?;
     let differences = permissions::differences(&kafka, &ours);
     println!(
@@ -229,7 +229,7 @@ fn compare_permissions() -> Result<(), Failure> {
 
 fn compare_quotas() -> Result<(), Failure> {
     let java = tools::java().map_err(|missing| missing.to_string())?;
-    let measure = |kind: &Kind| {
+    let measure = |kind: &BrokerKind| {
         let mut rates = quotas::measure_clients(kind, &java)?;
         rates.extend(quotas::measure_replication(kind, &java)?);
         for (name, rate) in &rates {
@@ -237,8 +237,8 @@ fn compare_quotas() -> Result<(), Failure> {
         }
         Ok::<_, Failure>(rates)
     };
-    measure(&Kind::Kafka(java.clone()))?;
-    fail_if_any(&quotas::problems(&measure(&highwater()?)?))
+    measure(&BrokerKind::Kafka(java.clone()))?;
+    fail_if_any(&quotas::find_problems(&measure(&highwater()?)?))
 }
 
 #[cfg(test)]

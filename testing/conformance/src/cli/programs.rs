@@ -11,7 +11,7 @@ use super::{Brokers, Product, is_selected};
 
 /// Runs the selected programs. Writes a report if all programs ran against both products.
 pub(super) fn run(only: Option<Product>, names: &[String]) -> Result<(), String> {
-    let is_whole = names.is_empty() && only.is_none();
+    let is_full_run = names.is_empty() && only.is_none();
     let chosen = PROGRAMS
         .iter()
         .copied()
@@ -28,9 +28,9 @@ pub(super) fn run(only: Option<Product>, names: &[String]) -> Result<(), String>
             kafka.as_ref(),
         ));
     }
-    let text = programs::document(&format!("Generated on {}.", today()), &rows);
+    let text = programs::render_report(&format!("Generated on {}.", today()), &rows);
     println!("{text}");
-    if is_whole {
+    if is_full_run {
         write_report("programs.md", &text)?;
     }
     print_verdicts(&rows)
@@ -39,19 +39,19 @@ pub(super) fn run(only: Option<Product>, names: &[String]) -> Result<(), String>
 fn print_verdicts(rows: &[Row]) -> Result<(), String> {
     let mut missed = 0;
     for row in rows {
-        let Some(worked) = row.ours.as_ref().or(row.kafka.as_ref()) else {
+        let Some(result) = row.ours.as_ref().or(row.kafka.as_ref()) else {
             continue;
         };
-        let (measured, verdict) = match &worked.outcome.status {
-            CheckStatus::Passed => (worked.summary.clone(), Verdict::Met),
-            CheckStatus::Failed(why) => (why.clone(), Verdict::Missed),
-            CheckStatus::Skipped(why) => (why.clone(), Verdict::Missing),
+        let (measured, verdict) = match &result.outcome.status {
+            CheckStatus::Passed => (result.summary.clone(), Verdict::Met),
+            CheckStatus::Failed(reason) => (reason.clone(), Verdict::Missed),
+            CheckStatus::Skipped(reason) => (reason.clone(), Verdict::Missing),
         };
         missed += usize::from(verdict == Verdict::Missed);
         let goal = "survives the loss of a worker and a broker without losing data";
         println!(
             "{}",
-            Goal::new(&worked.outcome.name, goal, measured, verdict)
+            Goal::new(&result.outcome.name, goal, measured, verdict)
         );
     }
     match missed {
@@ -59,6 +59,3 @@ fn print_verdicts(rows: &[Row]) -> Result<(), String> {
         _ => Err(format!("{missed} programs failed")),
     }
 }
-// RENAME all is_whole is_full_run
-// RENAME all worked result
-// RENAME all why reason

@@ -7,7 +7,7 @@ use clap::builder::PossibleValuesParser;
 use super::compare::{self, Suite, SuiteResults};
 use super::{Brokers, Product};
 use crate::clients::Clients;
-use crate::harness::brokers::{Broker, Kind};
+use crate::harness::brokers::{Broker, BrokerKind};
 use crate::harness::goal::{Goal, Verdict};
 use crate::report::{Outcome, Tally};
 use crate::suites::{checks, third_party};
@@ -35,9 +35,10 @@ pub(super) struct Options {
 
 /// Returns the names of all suites, in the order in which they run.
 fn suite_names() -> Vec<String> {
-    let own = checks::SUITES.iter().map(|(name, _)| (*name).to_owned());
+    let built_in = checks::SUITES.iter().map(|(name, _)| (*name).to_owned());
     let third_party = third_party::SUITES.iter();
-    own.chain(third_party.map(|suite| format!("{THIRD_PARTY}/{}", suite.name)))
+    built_in
+        .chain(third_party.map(|suite| format!("{THIRD_PARTY}/{}", suite.name)))
         .collect()
 }
 
@@ -84,7 +85,7 @@ pub(super) fn run(options: &Options) -> Result<(), Failure> {
     let brokers = Brokers::find(options.only, &clients)?;
     let mut suites = Vec::new();
     for name in suite_names().iter().filter(|name| options.selects(name)) {
-        let run = |kind: &Kind| run_suite(name, kind, &clients, options);
+        let run = |kind: &BrokerKind| run_suite(name, kind, &clients, options);
         let suite = Suite {
             name: name.clone(),
             nodes: options.nodes.into(),
@@ -95,9 +96,9 @@ pub(super) fn run(options: &Options) -> Result<(), Failure> {
         suites.push(suite);
     }
     if !options.suites.is_empty() {
-        println!("{}", compare::checks(&suites));
+        println!("{}", compare::render_checks_table(&suites));
     } else if options.only.is_none() {
-        let report = compare::document(&clients.versions(), &suites);
+        let report = compare::render_report(&clients.versions(), &suites);
         match options.nodes {
             1 => write_report("conformance.md", &report)?,
             nodes => write_report(
@@ -130,7 +131,7 @@ pub(super) fn run(options: &Options) -> Result<(), Failure> {
 }
 
 /// Runs one suite against a new broker or cluster.
-fn run_suite(name: &str, kind: &Kind, clients: &Clients, options: &Options) -> SuiteResults {
+fn run_suite(name: &str, kind: &BrokerKind, clients: &Clients, options: &Options) -> SuiteResults {
     println!("{name} against {}", kind.name());
     let nodes = options.nodes.into();
     let script = name.split_once('/').map(|(_, script)| script);
@@ -157,7 +158,7 @@ fn run_suite(name: &str, kind: &Kind, clients: &Clients, options: &Options) -> S
 
 fn run_checks(
     name: &str,
-    kind: &Kind,
+    kind: &BrokerKind,
     clients: &Clients,
     nodes: usize,
 ) -> Result<Vec<Outcome>, Failure> {
@@ -173,4 +174,3 @@ fn run_checks(
     }
     Ok(outcomes)
 }
-// RENAME all own built_in

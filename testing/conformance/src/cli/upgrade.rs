@@ -37,25 +37,23 @@ pub(super) fn run(options: &Options) -> Result<(), String> {
         .from
         .as_deref()
         .map_or(RELEASES.to_vec(), |from| vec![from]);
-    let today = highwater()?;
+    let current = highwater()?;
     // Lazy because the transactions check needs no third-party clients.
     let clients = LazyCell::new(Clients::find);
     let mut steps = Steps::default();
-    let is_wanted = |name: &str| super::is_selected(&options.checks, name);
+    let is_selected = |name: &str| super::is_selected(&options.checks, name);
     for release in releases {
         let earlier = upgrade::binary_of(release)?;
-        if is_wanted(TRANSACTIONS) {
+        if is_selected(TRANSACTIONS) {
             println!("from {release}, {TRANSACTIONS}:");
-            steps.extend(upgrade::transactions::run(&earlier, &today)?);
+            steps.extend(upgrade::transactions::run(&earlier, &current)?);
         }
         for (name, layout) in LAYOUTS {
-            if is_wanted(name) {
+            if is_selected(name) {
                 println!("from {release}, {name}:");
-                steps.extend(upgrade::run(&earlier, &today, &layout(), &clients)?);
+                steps.extend(upgrade::run(&earlier, &current, &layout(), &clients)?);
             }
         }
     }
     steps.result()
 }
-// RENAME all today current
-// RENAME all is_wanted is_selected

@@ -1,7 +1,7 @@
 //! `cargo xtask conformance zookeeper` compares Highwater's znodes with those of Kafka 3.9.
 //! `takeover` replaces the brokers of a Kafka 3.9 cluster.
 
-use crate::harness::brokers::{Kind, highwater};
+use crate::harness::brokers::{BrokerKind, highwater};
 use crate::harness::goal::{Goal, Verdict};
 use crate::report::{CheckStatus, Outcome};
 use crate::suites::takeover;
@@ -22,7 +22,7 @@ pub(super) fn run(options: &Options) -> Result<(), String> {
     let kafka = kafka_3().map_err(|missing| missing.to_string())?;
     if options.kafka_alone {
         // Two runs of Kafka must match, or the comparison is meaningless.
-        let theirs = Kind::Kafka(kafka.clone());
+        let theirs = BrokerKind::Kafka(kafka.clone());
         return print_verdicts("zookeeper", &znodes::run(Part::Trees, &theirs, &kafka)?);
     }
     let ours = highwater()?;
@@ -45,20 +45,17 @@ pub(super) fn takeover(only: Option<&str>) -> Result<(), String> {
     print_verdicts("takeover", &outcomes)
 }
 
-fn print_verdicts(what: &str, outcomes: &[Outcome]) -> Result<(), String> {
+fn print_verdicts(suite: &str, outcomes: &[Outcome]) -> Result<(), String> {
     let mut missed = 0;
     for outcome in outcomes {
-        let held = outcome.status == CheckStatus::Passed;
-        missed += usize::from(!held);
-        let figure = format!("{what}: {}", outcome.name);
-        let (said, verdict) = (outcome.status.to_string(), Verdict::of(held));
-        println!("{}", Goal::new(figure, "it holds", said, verdict));
+        let passed = outcome.status == CheckStatus::Passed;
+        missed += usize::from(!passed);
+        let figure = format!("{suite}: {}", outcome.name);
+        let (status, verdict) = (outcome.status.to_string(), Verdict::of(passed));
+        println!("{}", Goal::new(figure, "it holds", status, verdict));
     }
     match missed {
         0 => Ok(()),
         _ => Err(format!("{missed} of {} checks failed", outcomes.len())),
     }
 }
-// RENAME all what suite
-// RENAME all held passed
-// RENAME all said status

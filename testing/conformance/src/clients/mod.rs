@@ -50,21 +50,20 @@ impl Clients {
     /// Returns each client's version, or the reason why it is missing.
     #[must_use]
     pub fn versions(&self) -> Vec<String> {
-        // RENAME one describe
-        fn one<T>(tool: &Result<T, Missing>, version: impl Fn(&T) -> String) -> String {
+        fn describe<T>(tool: &Result<T, Missing>, version: impl Fn(&T) -> String) -> String {
             tool.as_ref().map_or_else(ToString::to_string, version)
         }
         vec![
-            one(&self.kcat, |kcat| kcat.version.clone()),
-            one(&self.java, |java| {
+            describe(&self.kcat, |kcat| kcat.version.clone()),
+            describe(&self.java, |java| {
                 format!(
                     "Kafka {} tools, Java {}",
                     tools::KAFKA_VERSION,
                     java.version
                 )
             }),
-            one(&self.go, |go| go.version.clone()),
-            one(&self.python, |python| python.version.clone()),
+            describe(&self.go, |go| go.version.clone()),
+            describe(&self.python, |python| python.version.clone()),
         ]
     }
 }

@@ -11,10 +11,8 @@ use crate::Failure;
 use crate::clients::wire::Connection;
 
 /// Request versions that identify topics by name and have all the fields needed here.
-// RENAME PRODUCE PRODUCE_VERSION
-const PRODUCE: i16 = 9;
-// RENAME FETCH FETCH_VERSION
-const FETCH: i16 = 12;
+const PRODUCE_VERSION: i16 = 9;
+const FETCH_VERSION: i16 = 12;
 /// Maximum size of a fetch response.
 const FETCH_BYTES: i32 = 4 << 20;
 /// Maximum decompressed size of a batch.
@@ -37,7 +35,7 @@ pub fn produce(connection: &mut Connection, topic: &str, batch: Bytes) -> Result
         topic_data: vec![topic],
         ..ProduceRequest::default()
     };
-    let response = connection.call(PRODUCE, &request)?;
+    let response = connection.call(PRODUCE_VERSION, &request)?;
     let mut topics = response.responses.iter();
     let partition = topics.find_map(|topic| topic.partition_responses.first());
     Ok(partition.ok_or("the response has no partition")?.error_code)
@@ -54,27 +52,30 @@ pub fn read(
     let mut connection = Connection::open(bootstrap)?;
     let mut next = from;
     loop {
-        let response = connection.call(FETCH, &request(topic, next))?;
+        let response = connection.call(FETCH_VERSION, &fetch_request(topic, next))?;
         let mut topics = response.responses.into_iter();
         let partition = topics.find_map(|topic| topic.partitions.into_iter().next());
         let partition = partition.ok_or("the response has no partition")?;
         let before = next;
-        let at = |what: &dyn std::fmt::Display| format!("{topic} at {before}: {what}");
+        let with_context =
+            |problem: &dyn std::fmt::Display| format!("{topic} at {before}: {problem}");
         if partition.error_code != 0 {
-            return Err(at(&format!("error {}", partition.error_code)));
+            return Err(with_context(&format!("error {}", partition.error_code)));
         }
         let bytes = partition.records.map(Records::into_bytes).transpose();
-        let bytes = bytes.map_err(|error| at(&error))?.unwrap_or_default();
+        let bytes = bytes
+            .map_err(|error| with_context(&error))?
+            .unwrap_or_default();
         for batch in Batch::split_lenient(bytes) {
-            let whole = batch.and_then(|batch| batch.verify_crc().map(|()| batch));
-            let batch = whole.map_err(|error| at(&error))?;
+            let verified = batch.and_then(|batch| batch.verify_crc().map(|()| batch));
+            let batch = verified.map_err(|error| with_context(&error))?;
             next = next.max(batch.header().next_offset());
             if batch.header().is_control() {
                 continue;
             }
             let records = batch.records(INFLATED_BYTES_MAX);
-            for record in records.map_err(|error| at(&error))? {
-                let record = record.map_err(|error| at(&error))?;
+            for record in records.map_err(|error| with_context(&error))? {
+                let record = record.map_err(|error| with_context(&error))?;
                 if record.offset >= before {
                     each(record);
                 }
@@ -84,7 +85,7 @@ pub fn read(
             return Ok(next);
         }
         if next == before {
-            return Err(at(&format!(
+            return Err(with_context(&format!(
                 "no records below the high watermark {}",
                 partition.high_watermark
             )));
@@ -92,8 +93,7 @@ pub fn read(
     }
 }
 
-// RENAME request fetch_request
-fn request(topic: &str, from: Offset) -> FetchRequest {
+fn fetch_request(topic: &str, from: Offset) -> FetchRequest {
     let partition = FetchPartition {
         fetch_offset: from.0,
         current_leader_epoch: -1,
@@ -113,6 +113,3 @@ fn request(topic: &str, from: Offset) -> FetchRequest {
         ..FetchRequest::default()
     }
 }
-// RENAME all what problem
-// RENAME all whole verified
-// RENAME all at with_context

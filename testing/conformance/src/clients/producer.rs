@@ -70,8 +70,7 @@ impl ProducerLog {
     }
 
     /// Returns the acknowledged records that are not in `consumed`.
-    // RENAME missing missing_records
-    pub(crate) fn missing(&self, consumed: &[u64]) -> Vec<u64> {
+    pub(crate) fn missing_records(&self, consumed: &[u64]) -> Vec<u64> {
         let consumed: BTreeSet<&u64> = consumed.iter().collect();
         let acknowledged = self.acks.iter().map(|ack| ack.sequence);
         acknowledged
@@ -81,7 +80,7 @@ impl ProducerLog {
 
     /// Checks that `consumed` has every acknowledged record, no duplicates, and is in order.
     pub(crate) fn check_exactly_once(&self, consumed: &[u64]) -> Result<(), Failure> {
-        let missing = self.missing(consumed);
+        let missing = self.missing_records(consumed);
         if let Some(first) = missing.first() {
             return Err(format!(
                 "{} acknowledged records are missing, starting at {first}",

@@ -42,18 +42,20 @@ pub struct Transactor {
     sequence: i32,
 }
 
-fn check_error_code(what: &str, code: i16) -> Result<(), Failure> {
+fn check_error_code(api: &str, code: i16) -> Result<(), Failure> {
     match ErrorCode::from_code(code) {
         Some(ErrorCode::None) => Ok(()),
-        Some(error) => Err(format!("{what}: {error:?}")),
-        None => Err(format!("{what}: error {code}")),
+        Some(error) => Err(format!("{api}: {error:?}")),
+        None => Err(format!("{api}: error {code}")),
     }
 }
 
 /// Returns the address of the coordinator for `id`, or the error code and message. The outer error
 /// means that the broker did not respond.
-// RENAME coordinator find_coordinator
-pub fn coordinator(bootstrap: &str, id: &str) -> Result<Result<String, (i16, String)>, Failure> {
+pub fn find_coordinator(
+    bootstrap: &str,
+    id: &str,
+) -> Result<Result<String, (i16, String)>, Failure> {
     let request = FindCoordinatorRequest {
         key_type: TRANSACTION_KEY_TYPE,
         coordinator_keys: vec![Text::from(id)],
@@ -64,8 +66,8 @@ pub fn coordinator(bootstrap: &str, id: &str) -> Result<Result<String, (i16, Str
     Ok(match found.error_code {
         0 => Ok(format!("{}:{}", &*found.host, found.port)),
         code => {
-            let said = found.error_message.as_deref().unwrap_or_default();
-            Err((code, said.to_owned()))
+            let message = found.error_message.as_deref().unwrap_or_default();
+            Err((code, message.to_owned()))
         }
     })
 }
@@ -73,7 +75,7 @@ pub fn coordinator(bootstrap: &str, id: &str) -> Result<Result<String, (i16, Str
 impl Transactor {
     /// Initializes a producer with transactional ID `id` and the given transaction timeout.
     pub fn begin(bootstrap: &str, id: &str, timeout_ms: i32) -> Result<Self, Failure> {
-        let mut begun = Self {
+        let mut producer = Self {
             bootstrap: bootstrap.to_owned(),
             id: id.to_owned(),
             producer_id: -1,
@@ -88,12 +90,12 @@ impl Transactor {
             ..InitProducerIdRequest::default()
         };
         let (producer_id, epoch) = until(TIMEOUT, "a transactional producer", || {
-            let response = begun.call_coordinator(3, &request)?;
+            let response = producer.call_coordinator(3, &request)?;
             check_error_code("InitProducerId", response.error_code)?;
             Ok(Some((response.producer_id, response.producer_epoch)))
         })?;
-        (begun.producer_id, begun.epoch) = (producer_id, epoch);
-        Ok(begun)
+        (producer.producer_id, producer.epoch) = (producer_id, epoch);
+        Ok(producer)
     }
 
     fn call_coordinator<R: Request>(
@@ -101,9 +103,9 @@ impl Transactor {
         version: i16,
         request: &R,
     ) -> Result<R::Response, Failure> {
-        match coordinator(&self.bootstrap, &self.id)? {
+        match find_coordinator(&self.bootstrap, &self.id)? {
             Ok(address) => Connection::open(&address)?.call(version, request),
-            Err((code, said)) => Err(format!("no coordinator: error {code} {said}")),
+            Err((code, message)) => Err(format!("no coordinator: error {code} {message}")),
         }
     }
 
@@ -148,7 +150,7 @@ impl Transactor {
                 ..TopicProduceData::default()
             }],
         };
-        let response = Connection::open(&self.leader(topic)?)?.call(9, &request)?;
+        let response = Connection::open(&self.find_leader(topic)?)?.call(9, &request)?;
         let topics = response.responses.iter();
         for partition in topics.flat_map(|topic| &topic.partition_responses) {
             check_error_code("Produce", partition.error_code)?;
@@ -158,8 +160,7 @@ impl Transactor {
     }
 
     /// Returns the address of the leader of partition 0.
-    // RENAME leader find_leader
-    fn leader(&self, topic: &str) -> Result<String, Failure> {
+    fn find_leader(&self, topic: &str) -> Result<String, Failure> {
         let request = MetadataRequest {
             topics: Some(vec![MetadataRequestTopic {
                 name: Some(Text::from(topic)),
@@ -192,7 +193,3 @@ impl Transactor {
         })
     }
 }
-// RENAME all what api
-// RENAME all found coordinator
-// RENAME all said message
-// RENAME all begun producer

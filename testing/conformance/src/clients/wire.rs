@@ -36,26 +36,25 @@ impl Connection {
     }
 
     /// Connects with a custom timeout for connecting and for each response.
-    pub fn open_with_timeout(bootstrap: &str, limit: Duration) -> Result<Self, Failure> {
-        let (stream, _) = connect(bootstrap, limit)?;
-        Ok(Self::over(stream))
+    pub fn open_with_timeout(bootstrap: &str, timeout: Duration) -> Result<Self, Failure> {
+        let (stream, _) = connect(bootstrap, timeout)?;
+        Ok(Self::from_stream(stream))
     }
 
     /// Like [`Connection::open_with_timeout`], but with TLS. The handshake happens with the first
     /// request.
     pub fn open_tls(
         bootstrap: &str,
-        limit: Duration,
+        timeout: Duration,
         config: Arc<ClientConfig>,
     ) -> Result<Self, Failure> {
-        let (stream, address) = connect(bootstrap, limit)?;
+        let (stream, address) = connect(bootstrap, timeout)?;
         let session = ClientConnection::new(config, address.ip().into())
             .map_err(|error| format!("{bootstrap}: {error}"))?;
-        Ok(Self::over(StreamOwned::new(session, stream)))
+        Ok(Self::from_stream(StreamOwned::new(session, stream)))
     }
 
-    // RENAME over from_stream
-    fn over(stream: impl Stream + 'static) -> Self {
+    fn from_stream(stream: impl Stream + 'static) -> Self {
         Self {
             stream: Box::new(stream),
             correlation_id: 0,
@@ -65,30 +64,34 @@ impl Connection {
     /// Sends a request without waiting for the response.
     pub fn send<R: Request>(&mut self, version: i16, request: &R) -> Result<(), Failure> {
         self.correlation_id += 1;
-        let say = |error: &dyn fmt::Display| format!("{} v{version}: {error}", R::NAME);
+        let with_context = |error: &dyn fmt::Display| format!("{} v{version}: {error}", R::NAME);
         let frame = encode_request(version, self.correlation_id, Some("wire"), request)
-            .map_err(|e| say(&e))?;
-        let bytes = frame.into_bytes().map_err(|e| say(&e))?;
-        let length = i32::try_from(bytes.len()).map_err(|e| say(&e))?;
+            .map_err(|e| with_context(&e))?;
+        let bytes = frame.into_bytes().map_err(|e| with_context(&e))?;
+        let length = i32::try_from(bytes.len()).map_err(|e| with_context(&e))?;
         self.stream
             .write_all(&length.to_be_bytes())
-            .map_err(|e| say(&e))?;
-        self.stream.write_all(&bytes).map_err(|e| say(&e))
+            .map_err(|e| with_context(&e))?;
+        self.stream.write_all(&bytes).map_err(|e| with_context(&e))
     }
 
     /// Reads the next response and decodes it as the response to `R`.
     pub fn receive<R: Request>(&mut self, version: i16) -> Result<R::Response, Failure> {
-        let say = |error: &dyn fmt::Display| format!("{} v{version}: {error}", R::NAME);
+        let with_context = |error: &dyn fmt::Display| format!("{} v{version}: {error}", R::NAME);
         let mut length = [0; 4];
-        self.stream.read_exact(&mut length).map_err(|e| say(&e))?;
-        let length = usize::try_from(i32::from_be_bytes(length)).map_err(|e| say(&e))?;
+        self.stream
+            .read_exact(&mut length)
+            .map_err(|e| with_context(&e))?;
+        let length = usize::try_from(i32::from_be_bytes(length)).map_err(|e| with_context(&e))?;
         if length > RESPONSE_BYTES_MAX {
-            return Err(say(&format!("a response of {length} bytes")));
+            return Err(with_context(&format!("a response of {length} bytes")));
         }
         let mut bytes = vec![0; length];
-        self.stream.read_exact(&mut bytes).map_err(|e| say(&e))?;
+        self.stream
+            .read_exact(&mut bytes)
+            .map_err(|e| with_context(&e))?;
         let (_, response) =
-            decode_response::<R>(version, Bytes::from(bytes)).map_err(|e| say(&e))?;
+            decode_response::<R>(version, Bytes::from(bytes)).map_err(|e| with_context(&e))?;
         Ok(response)
     }
 
@@ -99,13 +102,13 @@ impl Connection {
     }
 }
 
-fn connect(bootstrap: &str, limit: Duration) -> Result<(TcpStream, SocketAddr), Failure> {
+fn connect(bootstrap: &str, timeout: Duration) -> Result<(TcpStream, SocketAddr), Failure> {
     let open = || {
         let address: SocketAddr = bootstrap
             .parse()
             .map_err(|_| std::io::Error::other("not an address and a port"))?;
-        let stream = TcpStream::connect_timeout(&address, limit)?;
-        stream.set_read_timeout(Some(limit))?;
+        let stream = TcpStream::connect_timeout(&address, timeout)?;
+        stream.set_read_timeout(Some(timeout))?;
         stream.set_nodelay(true)?;
         Ok((stream, address))
     };
@@ -123,11 +126,11 @@ pub struct Transcript {
 impl Transcript {
     /// Appends `response` under `label`.
     pub fn note(&mut self, label: &str, response: &impl fmt::Debug) {
-        let said = format!("{response:?}")
+        let line = format!("{response:?}")
             .replace("throttle_time_ms: 0, ", "")
             .replace("throttle_time_ms: 0", "");
-        let said = self.replace_uuids(&said);
-        self.lines.push(format!("{label}: {said}"));
+        let line = self.replace_uuids(&line);
+        self.lines.push(format!("{label}: {line}"));
     }
 
     /// Returns the transcript, one line per response.
@@ -193,6 +196,3 @@ mod tests {
         assert_eq!(transcript.text(), "x: [\"a-<0>\", \"b-<1>\", \"a-<0>\"]\n");
     }
 }
-// RENAME all say with_context
-// RENAME all said line
-// RENAME all limit timeout

@@ -18,15 +18,14 @@ const LEADERSHIP_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The broker implementation under test.
 #[derive(Clone, Debug)]
-// RENAME Kind BrokerKind
-pub enum Kind {
+pub enum BrokerKind {
     /// Highwater, with the path of its binary.
     Highwater(PathBuf),
     /// Apache Kafka, run from its jars.
     Kafka(Java),
 }
 
-impl Kind {
+impl BrokerKind {
     /// Returns the name to use in reports.
     #[must_use]
     pub fn name(&self) -> String {
@@ -49,29 +48,27 @@ impl Kind {
 }
 
 /// Builds Highwater with the debug profile, unless `HIGHWATER_BINARY` specifies a binary.
-pub fn highwater() -> Result<Kind, Failure> {
-    built(build::debug)
+pub fn highwater() -> Result<BrokerKind, Failure> {
+    build_or_override(build::debug)
 }
 
 /// Builds Highwater with the release profile, for measurements, unless `HIGHWATER_BINARY` specifies
 /// a binary.
-// RENAME released highwater_release
-pub fn released() -> Result<Kind, Failure> {
-    built(build::release)
+pub fn highwater_release() -> Result<BrokerKind, Failure> {
+    build_or_override(build::release)
 }
 
-// RENAME built build_or_override
-fn built(build: fn(&str) -> Result<PathBuf, Failure>) -> Result<Kind, Failure> {
-    let named = std::env::var_os("HIGHWATER_BINARY").map(PathBuf::from);
-    named
+fn build_or_override(build: fn(&str) -> Result<PathBuf, Failure>) -> Result<BrokerKind, Failure> {
+    let configured = std::env::var_os("HIGHWATER_BINARY").map(PathBuf::from);
+    configured
         .map_or_else(|| build("highwater"), Ok)
-        .map(Kind::Highwater)
+        .map(BrokerKind::Highwater)
 }
 
 /// A broker and its directory. Dropping it kills the process and deletes the directory.
 #[derive(Debug)]
 pub struct Broker {
-    kind: Kind,
+    kind: BrokerKind,
     dir: PathBuf,
     keep: bool,
     /// Size of the dedicated file system that holds the log directory, if any.
@@ -85,34 +82,42 @@ pub struct Broker {
 impl Broker {
     /// Starts a broker in a new directory under the target directory. `settings` are additional
     /// lines for `server.properties`.
-    pub fn start(kind: Kind, settings: &[&str]) -> Result<Self, Failure> {
+    pub fn start(kind: BrokerKind, settings: &[&str]) -> Result<Self, Failure> {
         Self::start_with(kind, settings, &[])
     }
 
     /// Like [`Broker::start`], but puts the log directory on a private tmpfs of size `bytes`, which
     /// disappears with the process. Requires [`check_small_disk_support`] to succeed.
-    pub fn start_on_small_disk(kind: Kind, settings: &[&str], bytes: u64) -> Result<Self, Failure> {
+    pub fn start_on_small_disk(
+        kind: BrokerKind,
+        settings: &[&str],
+        bytes: u64,
+    ) -> Result<Self, Failure> {
         Self::start_new(kind, settings, &[], Some(bytes))
     }
 
     /// Like [`Broker::start`], but formats Kafka's storage with the given feature levels, such as
     /// `group.version=0`.
-    pub fn start_with(kind: Kind, settings: &[&str], features: &[&str]) -> Result<Self, Failure> {
+    pub fn start_with(
+        kind: BrokerKind,
+        settings: &[&str],
+        features: &[&str],
+    ) -> Result<Self, Failure> {
         Self::start_new(kind, settings, features, None)
     }
 
     fn start_new(
-        kind: Kind,
+        kind: BrokerKind,
         settings: &[&str],
         features: &[&str],
         disk_bytes: Option<u64>,
     ) -> Result<Self, Failure> {
         let bootstrap = free_address()?;
         let unique = format!("{}-{}", std::process::id(), bootstrap.port());
-        let folder = target().join("brokers").join(unique);
+        let dir = target().join("brokers").join(unique);
         let mut broker = Self {
             kind,
-            dir: folder,
+            dir,
             keep: false,
             disk_bytes,
             bootstrap,
@@ -127,7 +132,7 @@ impl Broker {
     /// Starts a cluster of `brokers` combined nodes with a replication factor of up to three, and
     /// returns the first node.
     pub fn start_in_cluster(
-        kind: Kind,
+        kind: BrokerKind,
         settings: &[&str],
         brokers: usize,
     ) -> Result<Self, Failure> {
@@ -153,18 +158,17 @@ impl Broker {
 
     /// Starts a broker on a copy of the log directory of `from`, which must be stopped. Tests
     /// whether each product can open the other's data.
-    // RENAME adopt start_from_copy
-    pub fn adopt(kind: Kind, from: &Self) -> Result<Self, Failure> {
-        let folder = from.dir.with_extension("adopted");
-        drop(std::fs::remove_dir_all(&folder));
-        copy_dir(&from.dir, &folder)?;
-        let properties = folder.join("server.properties");
+    pub fn start_from_copy(kind: BrokerKind, from: &Self) -> Result<Self, Failure> {
+        let dir = from.dir.with_extension("adopted");
+        drop(std::fs::remove_dir_all(&dir));
+        copy_dir(&from.dir, &dir)?;
+        let properties = dir.join("server.properties");
         let text = std::fs::read_to_string(&properties).map_err(|error| error.to_string())?;
         let mut moved = text.replace(
             &from.data().display().to_string(),
-            &folder.join("data").display().to_string(),
+            &dir.join("data").display().to_string(),
         );
-        if matches!(kind, Kind::Kafka(_)) {
+        if matches!(kind, BrokerKind::Kafka(_)) {
             // Kafka takes its voters either from its storage format tool or from this older
             // setting.
             let (key, older) = (
@@ -176,7 +180,7 @@ impl Broker {
         std::fs::write(&properties, moved).map_err(|error| error.to_string())?;
         let mut broker = Self {
             kind,
-            dir: folder,
+            dir,
             keep: false,
             disk_bytes: None,
             bootstrap: from.bootstrap,
@@ -216,7 +220,7 @@ impl Broker {
             text.push('\n');
         }
         std::fs::write(self.properties(), text).map_err(|error| error.to_string())?;
-        if let Kind::Kafka(java) = &self.kind {
+        if let BrokerKind::Kafka(java) = &self.kind {
             let properties = self.properties().display().to_string();
             java.run("kafka.tools.StorageTool")
                 .args([
@@ -250,7 +254,7 @@ impl Broker {
     }
 
     #[must_use]
-    pub fn kind(&self) -> &Kind {
+    pub fn kind(&self) -> &BrokerKind {
         &self.kind
     }
 
@@ -278,8 +282,7 @@ impl Broker {
 
     /// Makes this broker the leader of all partitions of `topic`, for checks that talk to only one
     /// broker. Does nothing for a standalone broker.
-    // RENAME lead take_leadership
-    pub fn lead(&self, topic: &str) -> Result<(), Failure> {
+    pub fn take_leadership(&self, topic: &str) -> Result<(), Failure> {
         let Some(cluster) = &self.cluster else {
             return Ok(());
         };
@@ -339,8 +342,8 @@ impl Broker {
         }
         let properties = self.properties().display().to_string();
         let run = match &self.kind {
-            Kind::Highwater(program) => Run::new(program).args(["server", &properties]),
-            Kind::Kafka(java) => java.broker("kafka.Kafka").args([&properties]),
+            BrokerKind::Highwater(program) => Run::new(program).args(["server", &properties]),
+            BrokerKind::Kafka(java) => java.broker("kafka.Kafka").args([&properties]),
         };
         let run = match self.disk_bytes {
             Some(bytes) => {
@@ -412,8 +415,7 @@ impl Drop for Broker {
 
 /// Command prefix that runs [`MOUNT`] in unprivileged user and mount namespaces. The script's
 /// arguments are the size, the directory and the program to run.
-// RENAME SMALL_DISK UNSHARE_COMMAND
-const SMALL_DISK: [&str; 6] = [
+const UNSHARE_COMMAND: [&str; 6] = [
     "unshare",
     "--user",
     "--map-root-user",
@@ -425,20 +427,20 @@ const MOUNT: &str = "mount -t tmpfs -o size=$0 tmpfs \"$1\" && shift && exec \"$
 
 fn on_small_disk(run: Run, bytes: u64, data: &Path) -> Run {
     let (bytes, data) = (bytes.to_string(), data.display().to_string());
-    let mut words = SMALL_DISK.to_vec();
+    let mut words = UNSHARE_COMMAND.to_vec();
     words.extend([MOUNT, &bytes, &data]);
     run.wrapped_in(&words)
 }
 
 /// Checks that this machine lets a process mount a private tmpfs.
 pub fn check_small_disk_support() -> Result<(), Failure> {
-    let folder = target().join("brokers").join("small-disk");
-    std::fs::create_dir_all(&folder).map_err(|error| error.to_string())?;
-    let tried = on_small_disk(Run::new("true"), 1 << 20, &folder).output();
-    tried
+    let dir = target().join("brokers").join("small-disk");
+    std::fs::create_dir_all(&dir).map_err(|error| error.to_string())?;
+    let output = on_small_disk(Run::new("true"), 1 << 20, &dir).output();
+    output
         .and_then(Output::success)
         .map(drop)
-        .map_err(|why| format!("cannot mount a tmpfs in a private namespace: {why}"))
+        .map_err(|reason| format!("cannot mount a tmpfs in a private namespace: {reason}"))
 }
 
 fn copy_dir(from: &Path, to: &Path) -> Result<(), Failure> {
@@ -452,22 +454,16 @@ fn copy_dir(from: &Path, to: &Path) -> Result<(), Failure> {
 
 /// Returns whether the broker at `address` responds to `ApiVersions`.
 pub(crate) fn is_responding(address: SocketAddr) -> bool {
-    let ask = || -> std::io::Result<i32> {
+    let probe = || -> std::io::Result<i32> {
         let mut stream = TcpStream::connect_timeout(&address, Duration::from_millis(500))?;
         stream.set_read_timeout(Some(Duration::from_secs(2)))?;
         // Length, API key 18, version 0, correlation ID 7, null client ID.
         stream.write_all(&[0, 0, 0, 10, 0, 18, 0, 0, 0, 0, 0, 7, 0xff, 0xff])?;
-        let mut answer = [0; 10];
-        stream.read_exact(&mut answer)?;
-        let [_, _, _, _, a, b, c, d, high, low] = answer;
+        let mut response = [0; 10];
+        stream.read_exact(&mut response)?;
+        let [_, _, _, _, a, b, c, d, high, low] = response;
         let error = i32::from(i16::from_be_bytes([high, low]));
         Ok(i32::from_be_bytes([a, b, c, d]) + error)
     };
-    ask().is_ok_and(|correlation_id| correlation_id == 7)
+    probe().is_ok_and(|correlation_id| correlation_id == 7)
 }
-// RENAME all named configured
-// RENAME all ask probe
-// RENAME all tried output
-// RENAME all why reason
-// RENAME all folder dir
-// RENAME all answer response

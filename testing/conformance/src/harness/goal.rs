@@ -18,8 +18,8 @@ pub enum Verdict {
 impl Verdict {
     /// Returns `Met` if `is_met` is true, and `Missed` otherwise.
     #[must_use]
-    pub fn of(held: bool) -> Self {
-        if held { Self::Met } else { Self::Missed }
+    pub fn of(is_met: bool) -> Self {
+        if is_met { Self::Met } else { Self::Missed }
     }
 }
 
@@ -67,8 +67,7 @@ impl Goal {
 
     /// Sets the reason why the goal was missed.
     #[must_use]
-    // RENAME because with_reason
-    pub fn because(mut self, reason: impl Into<String>) -> Self {
+    pub fn with_reason(mut self, reason: impl Into<String>) -> Self {
         self.reason = reason.into();
         self
     }
@@ -99,7 +98,7 @@ mod tests {
     #[test]
     fn goal_is_printed_with_its_reason() {
         let goal =
-            Goal::new("cost", "≤ 0.5", "0.59", Verdict::Missed).because("the floor is at 0.57");
+            Goal::new("cost", "≤ 0.5", "0.59", Verdict::Missed).with_reason("the floor is at 0.57");
         assert_eq!(
             goal.to_string(),
             "GOAL cost | ≤ 0.5 | 0.59 | missed | the floor is at 0.57"
@@ -112,4 +111,3 @@ mod tests {
         assert_eq!(goal.to_string(), "GOAL a/b | c | two lines | missing");
     }
 }
-// RENAME all held is_met

@@ -11,15 +11,14 @@ use crate::Failure;
 
 /// Default port range. `HIGHWATER_PORTS=FIRST-LAST` overrides it.
 const PORTS: Range<u32> = 10_000..32_768;
-// RENAME VARIABLE PORTS_VARIABLE
-const VARIABLE: &str = "HIGHWATER_PORTS";
+const PORTS_VARIABLE: &str = "HIGHWATER_PORTS";
 /// Distance between the first ports of processes with consecutive PIDs.
 const PID_STRIDE: u32 = 61;
 
 /// Returns a loopback address with a free port. Successive calls cycle through the range.
 pub(crate) fn free_address() -> Result<SocketAddr, Failure> {
     static GIVEN: AtomicU32 = AtomicU32::new(0);
-    let ports = match std::env::var(VARIABLE) {
+    let ports = match std::env::var(PORTS_VARIABLE) {
         Ok(text) => parse_range(&text)?,
         Err(_) => PORTS,
     };
@@ -35,7 +34,7 @@ pub(crate) fn free_address() -> Result<SocketAddr, Failure> {
         }
     }
     Err(format!(
-        "all ports of {ports:?} are in use: set {VARIABLE}=FIRST-LAST to use others"
+        "all ports of {ports:?} are in use: set {PORTS_VARIABLE}=FIRST-LAST to use others"
     ))
 }
 
@@ -46,7 +45,7 @@ fn parse_range(text: &str) -> Result<Range<u32>, Failure> {
     match ends {
         Some((first, last)) if first <= last => Ok(first..last + 1),
         _ => Err(format!(
-            "{VARIABLE} is {text:?}: it has to be FIRST-LAST, such as 20000-20999"
+            "{PORTS_VARIABLE} is {text:?}: it has to be FIRST-LAST, such as 20000-20999"
         )),
     }
 }

@@ -35,8 +35,7 @@ impl Output {
 
     /// Returns stdout followed by stderr, as text.
     #[must_use]
-    // RENAME all combined_text
-    pub fn all(&self) -> String {
+    pub fn combined_text(&self) -> String {
         self.text() + &String::from_utf8_lossy(&self.stderr)
     }
 
@@ -57,7 +56,7 @@ impl Output {
     /// Returns the exit code and the last lines of output, on one line.
     #[must_use]
     pub fn failure_message(&self) -> Failure {
-        let all = self.all();
+        let all = self.combined_text();
         let lines: Vec<&str> = all.lines().filter(|line| !line.trim().is_empty()).collect();
         let tail = lines
             .iter()
@@ -97,8 +96,8 @@ impl Run {
 
     /// Sets the working directory.
     #[must_use]
-    pub fn current_dir(mut self, folder: &Path) -> Self {
-        self.command.current_dir(folder);
+    pub fn current_dir(mut self, dir: &Path) -> Self {
+        self.command.current_dir(dir);
         self
     }
 
@@ -125,8 +124,8 @@ impl Run {
                 None => command.env_remove(name),
             };
         }
-        if let Some(folder) = self.command.get_current_dir() {
-            command.current_dir(folder);
+        if let Some(dir) = self.command.get_current_dir() {
+            command.current_dir(dir);
         }
         Self { command, ..self }
     }
@@ -149,23 +148,23 @@ impl Run {
             .command
             .spawn()
             .map_err(|error| format!("{name}: {error}"))?;
-        let feed = child.stdin.take().map(|mut stdin| {
+        let stdin_writer = child.stdin.take().map(|mut stdin| {
             let bytes = std::mem::take(&mut self.stdin);
             // Ignore write errors: the exit code shows whether the program failed.
             thread::spawn(move || drop(stdin.write_all(&bytes)))
         });
-        let stdout = child.stdout.take().map(collect);
-        let stderr = child.stderr.take().map(collect);
+        let stdout = child.stdout.take().map(read_in_background);
+        let stderr = child.stderr.take().map(read_in_background);
         let status = wait(&mut child, self.timeout);
-        let gather = |pipe: Option<thread::JoinHandle<Vec<u8>>>| {
+        let join_reader = |pipe: Option<thread::JoinHandle<Vec<u8>>>| {
             pipe.and_then(|pipe| pipe.join().ok()).unwrap_or_default()
         };
         let output = Output {
             code: status.and_then(|status| status.code()),
-            stdout: gather(stdout),
-            stderr: gather(stderr),
+            stdout: join_reader(stdout),
+            stderr: join_reader(stderr),
         };
-        drop(feed.map(thread::JoinHandle::join));
+        drop(stdin_writer.map(thread::JoinHandle::join));
         Ok(output)
     }
 
@@ -181,10 +180,10 @@ impl Run {
             .command
             .spawn()
             .map_err(|error| format!("{name}: {error}"))?;
-        let stderr = child.stderr.take().map(collect);
+        let stderr = child.stderr.take().map(read_in_background);
         let stdout = child.stdout.take();
-        let limit = self.timeout;
-        let waiter = thread::spawn(move || wait(&mut child, limit));
+        let timeout = self.timeout;
+        let waiter = thread::spawn(move || wait(&mut child, timeout));
         if let Some(stdout) = stdout {
             let mut reader = BufReader::with_capacity(1 << 16, stdout);
             let mut line = Vec::new();
@@ -288,8 +287,7 @@ impl InteractiveProcess {
     }
 }
 
-// RENAME collect read_in_background
-fn collect(mut pipe: impl Read + Send + 'static) -> thread::JoinHandle<Vec<u8>> {
+fn read_in_background(mut pipe: impl Read + Send + 'static) -> thread::JoinHandle<Vec<u8>> {
     thread::spawn(move || {
         let mut bytes = Vec::new();
         // Keep any output that was read before an error.
@@ -299,13 +297,13 @@ fn collect(mut pipe: impl Read + Send + 'static) -> thread::JoinHandle<Vec<u8>> 
 }
 
 /// Waits for the child to exit. On timeout, kills it and returns `None`.
-fn wait(child: &mut Child, limit: Duration) -> Option<ExitStatus> {
-    let end = Instant::now() + limit;
+fn wait(child: &mut Child, timeout: Duration) -> Option<ExitStatus> {
+    let deadline = Instant::now() + timeout;
     loop {
         if let Ok(Some(status)) = child.try_wait() {
             return Some(status);
         }
-        if Instant::now() >= end {
+        if Instant::now() >= deadline {
             drop(child.kill());
             drop(child.wait());
             return None;
@@ -315,8 +313,7 @@ fn wait(child: &mut Child, limit: Duration) -> Option<ExitStatus> {
 }
 
 /// Sends a signal with `kill -NAME ID`.
-// RENAME signal send_signal
-pub fn signal(id: u32, name: &str) -> Result<(), Failure> {
+pub fn send_signal(id: u32, name: &str) -> Result<(), Failure> {
     let sent = Command::new("kill")
         .args([format!("-{name}"), id.to_string()])
         .status();
@@ -350,13 +347,13 @@ impl BackgroundProcess {
     }
 
     /// Sends SIGTERM and returns whether the process exited in time. Kills it otherwise.
-    pub fn terminate(&mut self, limit: Duration) -> bool {
-        signal(self.id(), "TERM").is_ok() && wait(&mut self.child, limit).is_some()
+    pub fn terminate(&mut self, timeout: Duration) -> bool {
+        send_signal(self.id(), "TERM").is_ok() && wait(&mut self.child, timeout).is_some()
     }
 
     /// Waits for the exit code. Returns `None` if the process timed out or was killed.
-    pub fn wait(&mut self, limit: Duration) -> Option<i32> {
-        wait(&mut self.child, limit).and_then(|status| status.code())
+    pub fn wait(&mut self, timeout: Duration) -> Option<i32> {
+        wait(&mut self.child, timeout).and_then(|status| status.code())
     }
 
     /// Returns the output so far.
@@ -372,8 +369,3 @@ impl Drop for BackgroundProcess {
         self.kill();
     }
 }
-// RENAME all limit timeout
-// RENAME all end deadline
-// RENAME all feed stdin_writer
-// RENAME all gather join_reader
-// RENAME all folder dir

@@ -14,7 +14,7 @@ use types::{Offset, Timestamp};
 use crate::Failure;
 use crate::clients::partition::produce;
 use crate::clients::wire::Connection;
-use crate::harness::brokers::{Kind, free_address};
+use crate::harness::brokers::{BrokerKind, free_address};
 use crate::harness::cluster::{Cluster, Layout, NewTopic, Node};
 use crate::report::Outcome;
 use crate::suites::programs::http;
@@ -43,25 +43,26 @@ const COPYING_SYSCALLS: [&str; 6] = ["read", "pread", "recv", "write", "pwrite",
 
 /// Measures each cost and compares it with its budget.
 #[must_use]
-pub fn check(kind: &Kind) -> Vec<Outcome> {
-    let measured = match tools::strace().and_then(|strace| Ok((strace, tools::counting()?))) {
+pub fn check(kind: &BrokerKind) -> Vec<Outcome> {
+    let measured = match tools::strace().and_then(|strace| Ok((strace, tools::counting_library()?)))
+    {
         Ok((strace, library)) => measure(kind, &strace, &library),
         Err(missing) => return vec![Outcome::skipped("budgets", missing)],
     };
     let measured = match measured {
         Ok(measured) => measured,
-        Err(why) => return vec![Outcome::of::<()>("budgets", Err(why))],
+        Err(reason) => return vec![Outcome::of::<()>("budgets", Err(reason))],
     };
     let mut outcomes = Vec::new();
     for ((role, budgets), counts) in BUDGETS.into_iter().zip(measured) {
-        for ((what, budget), count) in COST_NAMES.into_iter().zip(budgets).zip(counts) {
+        for ((cost_name, budget), count) in COST_NAMES.into_iter().zip(budgets).zip(counts) {
             let verdict = match count {
                 0 if budget > 0 => Err("nothing was counted".to_owned()),
                 count if count > budget => Err("above the budget".to_owned()),
                 _ => Ok(()),
             };
             outcomes.push(Outcome::of(
-                format!("budgets: {count} of {budget} {what} per batch on a {role}"),
+                format!("budgets: {count} of {budget} {cost_name} per batch on a {role}"),
                 verdict,
             ));
         }
@@ -69,19 +70,19 @@ pub fn check(kind: &Kind) -> Vec<Outcome> {
     outcomes
 }
 
-fn measure(kind: &Kind, strace: &Strace, library: &Path) -> Result<[Counts; 2], Failure> {
+fn measure(kind: &BrokerKind, strace: &Strace, library: &Path) -> Result<[Counts; 2], Failure> {
     let mut cluster = Cluster::prepare(kind, &Layout::separate(3, 1))?;
-    let leader = Counter::attach(cluster.node(0)?, strace, library)?;
-    let follower = Counter::attach(cluster.node(1)?, strace, library)?;
+    let leader = CostMeter::attach(cluster.node(0)?, strace, library)?;
+    let follower = CostMeter::attach(cluster.node(1)?, strace, library)?;
     cluster.launch()?;
     cluster
         .admin()
-        .create(&NewTopic::placed(TOPIC, &[&[0, 1, 2]]).with("retention.ms", "-1"))?;
+        .create(&NewTopic::with_assignment(TOPIC, &[&[0, 1, 2]]).with("retention.ms", "-1"))?;
     let mut connection = Connection::open(&cluster.node(0)?.bootstrap())?;
     let mut batch = BatchBuilder::new(Offset(0));
     batch.append(Timestamp(0), None, Some(&[1; VALUE_BYTES]), &[]);
     let batch = batch.build();
-    let mut least = [[u64::MAX; COST_NAMES.len()]; 2];
+    let mut minimum = [[u64::MAX; COST_NAMES.len()]; 2];
     for _ in 0..ROUNDS {
         // Scraping metrics has a cost, so do it outside the measured interval.
         let requests = [leader.requests()?, follower.requests()?];
@@ -102,28 +103,27 @@ fn measure(kind: &Kind, strace: &Strace, library: &Path) -> Result<[Counts; 2], 
                 copied,
                 counter.requests()? - requests[role],
             ];
-            least[role] = from_fn(|at| least[role][at].min(round[at] / BATCHES));
+            minimum[role] = from_fn(|at| minimum[role][at].min(round[at] / BATCHES));
         }
     }
-    Ok(least)
+    Ok(minimum)
 }
 
 /// The files and the metrics endpoint from which one broker's counts are read.
-// RENAME Counter CostMeter
-struct Counter {
+struct CostMeter {
     calls: PathBuf,
     memory: PathBuf,
     metrics: SocketAddr,
 }
 
-impl Counter {
+impl CostMeter {
     fn attach(node: &mut Node, strace: &Strace, library: &Path) -> Result<Self, Failure> {
         let counter = Self {
             calls: node.dir().join("calls"),
             memory: node.dir().join("counts"),
             metrics: free_address()?,
         };
-        node.set(&format!("highwater.metrics.listener={}", counter.metrics))?;
+        node.append_setting(&format!("highwater.metrics.listener={}", counter.metrics))?;
         let mut words = strace.command_prefix(TRACE_FILTER, &counter.calls);
         words.extend([
             "env".to_owned(),
@@ -143,11 +143,11 @@ impl Counter {
         let ([allocations, copied], _) = memory.as_chunks() else {
             return Err("the preloaded library wrote no counts".to_owned());
         };
-        let (calls, by_system) = parse_trace(&String::from_utf8_lossy(&read(&self.calls)?));
+        let (calls, copied_by_kernel) = parse_trace(&String::from_utf8_lossy(&read(&self.calls)?));
         Ok([
             calls,
             u64::from_ne_bytes(*allocations),
-            u64::from_ne_bytes(*copied) + by_system,
+            u64::from_ne_bytes(*copied) + copied_by_kernel,
         ])
     }
 
@@ -158,8 +158,8 @@ impl Counter {
             .lines()
             .filter(|line| line.starts_with("kafka_network_requestmetrics_requests_total"));
         // Skip fetches, which would be counted twice because their sender counts them too.
-        let once = lines.filter(|line| !line.contains("\"Fetch\""));
-        Ok(once
+        let without_fetches = lines.filter(|line| !line.contains("\"Fetch\""));
+        Ok(without_fetches
             .filter_map(|line| line.rsplit(' ').next()?.parse::<u64>().ok())
             .sum())
     }
@@ -196,8 +196,3 @@ mod tests {
         assert_eq!(parse_trace(trace), (4, 42));
     }
 }
-// RENAME all what cost_name
-// RENAME all least minimum
-// RENAME all by_system copied_by_kernel
-// RENAME all once without_fetches
-// RENAME all why reason

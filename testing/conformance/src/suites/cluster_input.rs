@@ -17,7 +17,7 @@ use protocol::{ErrorCode, Uuid};
 
 use crate::Failure;
 use crate::clients::wire::Connection;
-use crate::harness::brokers::{Kind, free_address};
+use crate::harness::brokers::{BrokerKind, free_address};
 use crate::harness::cluster::{Cluster, FIRST_CONTROLLER, Layout, NewTopic, PartitionView};
 use crate::report::Outcome;
 
@@ -36,11 +36,9 @@ struct Fixture {
     view: PartitionView,
 }
 
-// RENAME Forgery InvalidRequestCase
-type Forgery = (&'static str, fn(&mut Fixture) -> Result<(), Failure>);
+type InvalidRequestCase = (&'static str, fn(&mut Fixture) -> Result<(), Failure>);
 
-// RENAME FORGERIES CASES
-const FORGERIES: [Forgery; 9] = [
+const CASES: [InvalidRequestCase; 9] = [
     (
         "a replica's fetch from a listener for clients",
         replica_fetch_on_client_listener,
@@ -67,7 +65,10 @@ const FORGERIES: [Forgery; 9] = [
             ErrorCode::InconsistentClusterId,
         )
     }),
-    ("a vote with a foreign cluster id", foreign_vote),
+    (
+        "a vote with a foreign cluster id",
+        vote_with_wrong_cluster_id,
+    ),
     (
         "directories of a stale broker epoch",
         stale_directory_assignment,
@@ -76,7 +77,7 @@ const FORGERIES: [Forgery; 9] = [
 
 /// Starts a Highwater cluster and sends it every forged request. Fails if the cluster does not
 /// start.
-pub fn run(kind: &Kind) -> Result<Vec<Outcome>, Failure> {
+pub fn run(kind: &BrokerKind) -> Result<Vec<Outcome>, Failure> {
     let mut cluster = Cluster::prepare(kind, &Layout::separate(3, 1))?;
     let clients = free_address()?.to_string();
     for id in cluster.brokers() {
@@ -90,7 +91,7 @@ pub fn run(kind: &Kind) -> Result<Vec<Outcome>, Failure> {
     cluster.launch()?;
     cluster
         .admin()
-        .create(&NewTopic::placed(TOPIC, &[&[0, 1, 2]]))?;
+        .create(&NewTopic::with_assignment(TOPIC, &[&[0, 1, 2]]))?;
     let view = cluster.admin().topic(TOPIC)?;
     let partition = view.partitions.into_iter().next().ok_or("no partition")?;
     let mut fixture = Fixture {
@@ -100,10 +101,10 @@ pub fn run(kind: &Kind) -> Result<Vec<Outcome>, Failure> {
         view: partition,
     };
     let mut outcomes = Vec::new();
-    for (name, forge) in FORGERIES {
+    for (name, send) in CASES {
         outcomes.push(Outcome::of(
             format!("from brokers: {name} is refused"),
-            forge(&mut fixture),
+            send(&mut fixture),
         ));
     }
     let after = fixture.cluster.admin().partition(TOPIC);
@@ -124,7 +125,7 @@ fn expect_rejected(result: Result<i16, Failure>) -> Result<(), Failure> {
     match result {
         Ok(0) => Err("the request was accepted".to_owned()),
         Ok(_) => Ok(()),
-        Err(why) if why.contains("temporarily unavailable") => {
+        Err(reason) if reason.contains("temporarily unavailable") => {
             Err("the request timed out".to_owned())
         }
         Err(_) => Ok(()),
@@ -132,12 +133,12 @@ fn expect_rejected(result: Result<i16, Failure>) -> Result<(), Failure> {
 }
 
 /// Checks that the broker returned exactly the `expected` error.
-fn expect_error(said: Result<i16, Failure>, expected: ErrorCode) -> Result<(), Failure> {
-    let said = said?;
-    if said == expected.code() {
+fn expect_error(actual: Result<i16, Failure>, expected: ErrorCode) -> Result<(), Failure> {
+    let actual = actual?;
+    if actual == expected.code() {
         return Ok(());
     }
-    Err(format!("error {said} instead of {}", expected.code()))
+    Err(format!("error {actual} instead of {}", expected.code()))
 }
 
 impl Fixture {
@@ -168,7 +169,7 @@ impl Fixture {
     }
 
     fn shrink_isr_request(&self, broker_epoch: i64) -> AlterPartitionRequest {
-        let alone = BrokerState {
+        let sole_member = BrokerState {
             broker_id: 1,
             broker_epoch: -1,
         };
@@ -179,7 +180,7 @@ impl Fixture {
                 topic_id: self.topic_id,
                 partitions: vec![PartitionData {
                     leader_epoch: self.view.leader_epoch,
-                    new_isr_with_epochs: vec![alone],
+                    new_isr_with_epochs: vec![sole_member],
                     ..PartitionData::default()
                 }],
             }],
@@ -189,10 +190,13 @@ impl Fixture {
 
 /// Sends a fetch request and returns the first error code in the response, or 0.
 fn fetch_error_code(connection: &mut Connection, request: &FetchRequest) -> Result<i16, Failure> {
-    let answer = connection.call(17, request)?;
-    let partitions = answer.responses.iter().flat_map(|topic| &topic.partitions);
-    let errors =
-        std::iter::once(answer.error_code).chain(partitions.map(|partition| partition.error_code));
+    let response = connection.call(17, request)?;
+    let partitions = response
+        .responses
+        .iter()
+        .flat_map(|topic| &topic.partitions);
+    let errors = std::iter::once(response.error_code)
+        .chain(partitions.map(|partition| partition.error_code));
     Ok(errors.into_iter().find(|error| *error != 0).unwrap_or(0))
 }
 
@@ -204,8 +208,9 @@ fn replica_fetch_on_client_listener(fixture: &mut Fixture) -> Result<(), Failure
 
 fn alter_partition_on_client_listener(fixture: &mut Fixture) -> Result<(), Failure> {
     let request = fixture.shrink_isr_request(1);
-    let answer = Connection::open_with_timeout(&fixture.client_address, TIMEOUT)?.call(3, &request);
-    expect_rejected(answer.map(|answer| answer.error_code))
+    let response =
+        Connection::open_with_timeout(&fixture.client_address, TIMEOUT)?.call(3, &request);
+    expect_rejected(response.map(|response| response.error_code))
 }
 
 fn fetch_with_epoch_delta(
@@ -243,9 +248,9 @@ fn fetch_with_epoch_delta(
 
 fn stale_alter_partition(fixture: &mut Fixture) -> Result<(), Failure> {
     let request = fixture.shrink_isr_request(0);
-    let answer = fixture.controller()?.call(3, &request);
+    let response = fixture.controller()?.call(3, &request);
     expect_error(
-        answer.map(|answer| answer.error_code),
+        response.map(|response| response.error_code),
         ErrorCode::StaleBrokerEpoch,
     )
 }
@@ -257,9 +262,9 @@ fn stale_heartbeat(fixture: &mut Fixture) -> Result<(), Failure> {
         want_fence: true,
         ..BrokerHeartbeatRequest::default()
     };
-    let answer = fixture.controller()?.call(1, &request);
+    let response = fixture.controller()?.call(1, &request);
     expect_error(
-        answer.map(|answer| answer.error_code),
+        response.map(|response| response.error_code),
         ErrorCode::StaleBrokerEpoch,
     )
 }
@@ -273,12 +278,11 @@ fn register(fixture: &mut Fixture, cluster: &str, expected: ErrorCode) -> Result
         previous_broker_epoch: -1,
         ..BrokerRegistrationRequest::default()
     };
-    let answer = fixture.controller()?.call(4, &request);
-    expect_error(answer.map(|answer| answer.error_code), expected)
+    let response = fixture.controller()?.call(4, &request);
+    expect_error(response.map(|response| response.error_code), expected)
 }
 
-// RENAME foreign_vote vote_with_wrong_cluster_id
-fn foreign_vote(fixture: &mut Fixture) -> Result<(), Failure> {
+fn vote_with_wrong_cluster_id(fixture: &mut Fixture) -> Result<(), Failure> {
     let request = VoteRequest {
         cluster_id: Some(Text::from("another-cluster-of-theirs")),
         voter_id: FIRST_CONTROLLER,
@@ -292,9 +296,9 @@ fn foreign_vote(fixture: &mut Fixture) -> Result<(), Failure> {
             }],
         }],
     };
-    let answer = fixture.controller()?.call(2, &request);
+    let response = fixture.controller()?.call(2, &request);
     expect_error(
-        answer.map(|answer| answer.error_code),
+        response.map(|response| response.error_code),
         ErrorCode::InconsistentClusterId,
     )
 }
@@ -309,15 +313,9 @@ fn stale_directory_assignment(fixture: &mut Fixture) -> Result<(), Failure> {
         broker_epoch: 0,
         directories: vec![directory],
     };
-    let answer = fixture.controller()?.call(0, &request);
+    let response = fixture.controller()?.call(0, &request);
     expect_error(
-        answer.map(|answer| answer.error_code),
+        response.map(|response| response.error_code),
         ErrorCode::StaleBrokerEpoch,
     )
 }
-// RENAME all stage fixture
-// RENAME all said actual
-// RENAME all forge send
-// RENAME all alone sole_member
-// RENAME all why reason
-// RENAME all answer response

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use crate::Failure;
 use crate::clients::Clients;
-use crate::harness::brokers::Kind;
+use crate::harness::brokers::BrokerKind;
 use crate::harness::cluster::{Admin, Cluster, FIRST_CONTROLLER, Layout, NewTopic, until};
 use crate::harness::process::Output;
 use crate::report::Outcome;
@@ -28,16 +28,19 @@ type Step = (&'static str, fn(&mut Fixture<'_>) -> Result<(), Failure>);
 const KAFKA_CLUSTER_STEPS: [Step; 8] = [
     (
         "registers with the Java controller and is unfenced",
-        registers,
+        highwater_broker_registers,
     ),
-    ("follows a Java leader and enters the ISR", follows),
+    (
+        "follows a Java leader and enters the ISR",
+        follower_joins_isr,
+    ),
     (
         "has the same bytes as the Java replicas",
         logs_are_identical,
     ),
     (
         "is elected, and accepts acks=all writes that Java brokers replicate",
-        leads,
+        highwater_leads,
     ),
     (
         "shrinks the ISR when a Java follower dies, and expands it when the follower returns",
@@ -61,7 +64,7 @@ const HIGHWATER_CLUSTER_STEPS: [Step; 3] = [
     ),
     (
         "a Java broker follows a Highwater leader and enters the ISR",
-        follows,
+        follower_joins_isr,
     ),
     (
         "a Java broker leads and is followed by a Highwater broker",
@@ -71,12 +74,12 @@ const HIGHWATER_CLUSTER_STEPS: [Step; 3] = [
 
 /// Tests a Highwater broker in a Kafka cluster.
 pub fn in_kafka_cluster(
-    ours: &Kind,
-    kafka: &Kind,
+    ours: &BrokerKind,
+    kafka: &BrokerKind,
     clients: &Clients,
 ) -> Result<Vec<Outcome>, Failure> {
     let mut layout = Layout::separate(3, 1);
-    layout.features = UNSUPPORTED.map(str::to_owned).to_vec();
+    layout.features = DISABLED_FEATURES.map(str::to_owned).to_vec();
     let mut cluster = Cluster::prepare(kafka, &layout)?;
     cluster.node(HIGHWATER_BROKER)?.set_kind(ours.clone());
     for id in [FIRST_CONTROLLER, 0, 1] {
@@ -96,8 +99,7 @@ pub fn in_kafka_cluster(
 }
 
 /// Feature levels that disable the Kafka features that are unsupported in a mixed cluster.
-// RENAME UNSUPPORTED DISABLED_FEATURES
-pub const UNSUPPORTED: [&str; 4] = [
+pub const DISABLED_FEATURES: [&str; 4] = [
     "group.version=0",
     "share.version=0",
     "streams.version=0",
@@ -106,12 +108,12 @@ pub const UNSUPPORTED: [&str; 4] = [
 
 /// Tests a Kafka broker in a Highwater cluster.
 pub fn in_highwater_cluster(
-    ours: &Kind,
-    kafka: &Kind,
+    ours: &BrokerKind,
+    kafka: &BrokerKind,
     clients: &Clients,
 ) -> Result<Vec<Outcome>, Failure> {
     let mut layout = Layout::separate(2, 1);
-    layout.features = UNSUPPORTED.map(str::to_owned).to_vec();
+    layout.features = DISABLED_FEATURES.map(str::to_owned).to_vec();
     // Let Kafka format all directories, so that the nodes agree on the cluster ID.
     let mut cluster = Cluster::prepare(kafka, &layout)?;
     for id in [FIRST_CONTROLLER, 0] {
@@ -131,12 +133,12 @@ pub fn in_highwater_cluster(
     ))
 }
 
-fn run_steps(where_: &str, steps: &[Step], mut fixture: Fixture<'_>) -> Vec<Outcome> {
+fn run_steps(prefix: &str, steps: &[Step], mut fixture: Fixture<'_>) -> Vec<Outcome> {
     let mut outcomes = Vec::new();
     for (name, step) in steps {
-        let made = step(&mut fixture);
-        let failed = made.is_err();
-        outcomes.push(Outcome::of(format!("{where_}: {name}"), made));
+        let result = step(&mut fixture);
+        let failed = result.is_err();
+        outcomes.push(Outcome::of(format!("{prefix}: {name}"), result));
         if failed {
             break;
         }
@@ -182,19 +184,19 @@ impl Fixture<'_> {
         })
     }
 
-    fn until_isr(&self, wanted: &[i32]) -> Result<(), Failure> {
-        let what = format!("the ISR is {wanted:?}");
+    fn until_isr(&self, expected: &[i32]) -> Result<(), Failure> {
+        let description = format!("the ISR is {expected:?}");
         let admin = self.cluster.admin();
         admin
-            .until_partition(TOPIC, TIMEOUT, &what, |view| view.isr == wanted)
+            .until_partition(TOPIC, TIMEOUT, &description, |view| view.isr == expected)
             .map(drop)
     }
 
-    fn until_leader(&self, wanted: i32) -> Result<(), Failure> {
-        let what = format!("{wanted} leads");
+    fn until_leader(&self, expected: i32) -> Result<(), Failure> {
+        let description = format!("{expected} leads");
         let admin = self.cluster.admin();
         admin
-            .until_partition(TOPIC, TIMEOUT, &what, |view| view.leader == wanted)
+            .until_partition(TOPIC, TIMEOUT, &description, |view| view.leader == expected)
             .map(drop)
     }
 
@@ -215,14 +217,13 @@ fn start_and_await_unfencing(fixture: &mut Fixture<'_>, id: i32) -> Result<(), F
     until(TIMEOUT, "the broker is unfenced", || {
         Ok(admin.brokers()?.contains(&id).then_some(()))
     })?;
-    let own = Admin::of(vec![fixture.cluster.node(id)?.bootstrap()]);
+    let broker_admin = Admin::of(vec![fixture.cluster.node(id)?.bootstrap()]);
     until(TIMEOUT, "the broker sees the other brokers", || {
-        Ok((own.brokers()?.len() >= 2).then_some(()))
+        Ok((broker_admin.brokers()?.len() >= 2).then_some(()))
     })
 }
 
-// RENAME registers highwater_broker_registers
-fn registers(fixture: &mut Fixture<'_>) -> Result<(), Failure> {
+fn highwater_broker_registers(fixture: &mut Fixture<'_>) -> Result<(), Failure> {
     start_and_await_unfencing(fixture, HIGHWATER_BROKER)
 }
 
@@ -230,10 +231,9 @@ fn java_broker_registers(fixture: &mut Fixture<'_>) -> Result<(), Failure> {
     start_and_await_unfencing(fixture, 1)
 }
 
-// RENAME follows follower_joins_isr
-fn follows(fixture: &mut Fixture<'_>) -> Result<(), Failure> {
+fn follower_joins_isr(fixture: &mut Fixture<'_>) -> Result<(), Failure> {
     let replicas = fixture.cluster.brokers();
-    let topic = NewTopic::placed(TOPIC, &[&replicas]).with("min.insync.replicas", "2");
+    let topic = NewTopic::with_assignment(TOPIC, &[&replicas]).with("min.insync.replicas", "2");
     fixture.cluster.admin().create(&topic)?;
     fixture.write(500)?;
     fixture.until_isr(&replicas)?;
@@ -256,8 +256,7 @@ fn logs_are_identical(fixture: &mut Fixture<'_>) -> Result<(), Failure> {
     })
 }
 
-// RENAME leads highwater_leads
-fn leads(fixture: &mut Fixture<'_>) -> Result<(), Failure> {
+fn highwater_leads(fixture: &mut Fixture<'_>) -> Result<(), Failure> {
     fixture.move_leadership(&[HIGHWATER_BROKER, 0, 1])?;
     fixture.write(500)?;
     fixture.until_isr(&[0, 1, 2])?;
@@ -306,8 +305,3 @@ fn fails_over_to_java_broker(fixture: &mut Fixture<'_>) -> Result<(), Failure> {
     fixture.until_isr(&[0, 1, 2])?;
     logs_are_identical(fixture)
 }
-// RENAME all where_ prefix
-// RENAME all made result
-// RENAME all wanted expected
-// RENAME all what description
-// RENAME all own broker_admin

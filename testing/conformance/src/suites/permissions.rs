@@ -4,7 +4,7 @@
 mod clients;
 
 use crate::Failure;
-use crate::harness::brokers::{Broker, Kind};
+use crate::harness::brokers::{Broker, BrokerKind};
 use crate::harness::process::Output;
 use crate::tools::Java;
 
@@ -13,7 +13,7 @@ const MODULE: &str = "org.apache.kafka.common.security.plain.PlainLoginModule re
 const USERS: [&str; 3] = ["admin", "alice", "bob"];
 
 /// Starts a broker, runs all cases against it and returns one result line per case.
-pub fn run_cases(kind: &Kind, java: &Java) -> Result<Vec<String>, Failure> {
+pub fn run_cases(kind: &BrokerKind, java: &Java) -> Result<Vec<String>, Failure> {
     let users = USERS.map(|user| format!(" user_{user}=\"{user}-secret\""));
     let users = users.concat();
     let login = format!(
@@ -40,9 +40,9 @@ pub fn run_cases(kind: &Kind, java: &Java) -> Result<Vec<String>, Failure> {
         .timeout_seconds(900)
         .output()
         .and_then(Output::success)?;
-    let mut answers: Vec<_> = printed.text().lines().map(str::to_owned).collect();
-    answers.extend(clients::run_cases(&broker, java)?);
-    Ok(answers)
+    let mut results: Vec<_> = printed.text().lines().map(str::to_owned).collect();
+    results.extend(clients::run_cases(&broker, java)?);
+    Ok(results)
 }
 
 /// Writes a Java client properties file for `user` and returns its path.
@@ -66,12 +66,12 @@ fn write_client_config(broker: &Broker, user: &str) -> Result<String, Failure> {
 pub fn differences(kafka: &[String], ours: &[String]) -> Vec<String> {
     let missing = "(no result)".to_owned();
     let both = (0..kafka.len().max(ours.len())).map(|at| {
-        let answer = |answers: &[String]| answers.get(at).unwrap_or(&missing).clone();
-        (answer(kafka), answer(ours))
+        let result_at = |results: &[String]| results.get(at).unwrap_or(&missing).clone();
+        (result_at(kafka), result_at(ours))
     });
     let differing = both.filter(|(kafka, ours)| kafka != ours);
-    let said = differing.map(|(kafka, ours)| format!("Kafka: {kafka}\n  Highwater: {ours}"));
-    said.collect()
+    let messages = differing.map(|(kafka, ours)| format!("Kafka: {kafka}\n  Highwater: {ours}"));
+    messages.collect()
 }
 
 #[cfg(test)]
@@ -86,6 +86,3 @@ mod tests {
         assert_eq!(differences(&lines("a b"), &[]).len(), 2);
     }
 }
-// RENAME all answers results
-// RENAME all answer result_at
-// RENAME all said messages

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use crate::Failure;
-use crate::harness::brokers::{Broker, Kind};
+use crate::harness::brokers::{Broker, BrokerKind};
 use crate::harness::cluster::{Cluster, Layout, NewTopic, until};
 use crate::harness::process::Output;
 use crate::tools::Java;
@@ -33,7 +33,7 @@ fn parse_measurements(printed: &Output) -> Measurements {
 
 /// Measures the rates of a producer and a consumer with quotas, and the throttle time in
 /// milliseconds of a client without a quota.
-pub fn measure_clients(kind: &Kind, java: &Java) -> Result<Measurements, Failure> {
+pub fn measure_clients(kind: &BrokerKind, java: &Java) -> Result<Measurements, Failure> {
     // With few quota windows, clients quickly use up their initial burst allowance.
     let broker = Broker::start(kind.clone(), &["quota.window.num=2"])?;
     let limit = CLIENT_LIMIT.to_string();
@@ -48,15 +48,15 @@ pub fn measure_clients(kind: &Kind, java: &Java) -> Result<Measurements, Failure
 
 /// Measures the catch-up rate of a new replica under `kafka-reassign-partitions --throttle`, and
 /// counts the throttles that remain after `--verify`.
-pub fn measure_replication(kind: &Kind, java: &Java) -> Result<Measurements, Failure> {
-    let layout = Layout::combined(2).with("replica.fetch.max.bytes=200000");
+pub fn measure_replication(kind: &BrokerKind, java: &Java) -> Result<Measurements, Failure> {
+    let layout = Layout::combined(2).with_setting("replica.fetch.max.bytes=200000");
     let mut cluster = Cluster::start(kind, &layout)?;
     let (admin, bootstrap) = (cluster.admin(), cluster.bootstrap());
     let ids = cluster.brokers();
     let [first, second] = ids[..] else {
         return Err("expected exactly two brokers".to_owned());
     };
-    admin.create(&NewTopic::placed(TOPIC, &[&[first]]))?;
+    admin.create(&NewTopic::with_assignment(TOPIC, &[&[first]]))?;
     let bytes = BACKLOG_BYTES.to_string();
     let fill = java.run("Quotas").args(["fill", &bootstrap, TOPIC, &bytes]);
     fill.timeout_seconds(60)
@@ -83,26 +83,28 @@ pub fn measure_replication(kind: &Kind, java: &Java) -> Result<Measurements, Fai
     let limit = REPLICATION_LIMIT.to_string();
     tool(&["--execute", "--throttle", &limit])?;
     let follower = cluster.node(second)?;
-    let known = follower.log_bytes(TOPIC, 0)?.len() as u64;
-    let begun = Instant::now();
+    let already_copied = follower.log_bytes(TOPIC, 0)?.len() as u64;
+    let start = Instant::now();
     until(Duration::from_secs(120), "the replica catches up", || {
         Ok((admin.reassignment_count()? == 0).then_some(()))
     })?;
-    let took = u64::try_from(begun.elapsed().as_millis()).unwrap_or(u64::MAX);
+    let elapsed_ms = u64::try_from(start.elapsed().as_millis()).unwrap_or(u64::MAX);
     tool(&["--verify"])?;
     let run = java.run("Quotas").args(["throttles", &bootstrap, TOPIC]);
     let printed = run.timeout_seconds(60).output().and_then(Output::success)?;
     let mut measured = parse_measurements(&printed);
-    let replicated = BACKLOG_BYTES.saturating_sub(known);
-    measured.insert("replicated".to_owned(), replicated * 1000 / took.max(1));
+    let replicated = BACKLOG_BYTES.saturating_sub(already_copied);
+    measured.insert(
+        "replicated".to_owned(),
+        replicated * 1000 / elapsed_ms.max(1),
+    );
     Ok(measured)
 }
 
 /// Returns the problems in `measured`: missing values, rates too far from their quota, a throttled
 /// client without a quota, and leftover throttles.
 #[must_use]
-// RENAME problems find_problems
-pub fn problems(measured: &Measurements) -> Vec<String> {
+pub fn find_problems(measured: &Measurements) -> Vec<String> {
     let limits = [
         ("produced", CLIENT_LIMIT),
         ("fetched", CLIENT_LIMIT),
@@ -139,12 +141,9 @@ mod tests {
             ("other", 0),
             ("throttles", 0),
         ];
-        assert!(problems(&measured(&good)).is_empty());
-        assert_eq!(problems(&measured(&good[1..])).len(), 1);
+        assert!(find_problems(&measured(&good)).is_empty());
+        assert_eq!(find_problems(&measured(&good[1..])).len(), 1);
         let bad = good.map(|(name, number)| (name, number * 2 + 1));
-        assert_eq!(problems(&measured(&bad)).len(), 5);
+        assert_eq!(find_problems(&measured(&bad)).len(), 5);
     }
 }
-// RENAME all known already_copied
-// RENAME all begun start
-// RENAME all took elapsed_ms

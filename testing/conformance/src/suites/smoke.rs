@@ -6,7 +6,7 @@ pub mod manual;
 use crate::Failure;
 use crate::harness::brokers::{Broker, highwater};
 use crate::report::Outcome;
-use crate::suites::checks::{bad_input, fetch, kcat_smoke, program_outcomes};
+use crate::suites::checks::{kcat_smoke, program_outcomes, run_bad_input_checks, run_fetch_checks};
 use crate::suites::disks;
 use crate::suites::faults;
 use crate::suites::released;
@@ -36,8 +36,8 @@ pub fn run() -> Result<Vec<Outcome>, Failure> {
         }
         Err(missing) => vec![Outcome::skipped("smoke: go", missing)],
     });
-    outcomes.extend(fetch(&mut broker));
-    outcomes.extend(bad_input(&mut broker));
+    outcomes.extend(run_fetch_checks(&mut broker));
+    outcomes.extend(run_bad_input_checks(&mut broker));
     outcomes.push(Outcome::of("smoke: a clean stop", broker.stop()));
     outcomes.extend(disks::suite(&kind));
     outcomes.extend(released::check(&kind));

@@ -6,7 +6,7 @@ mod clients;
 use std::time::Duration;
 
 use crate::Failure;
-use crate::harness::brokers::Kind;
+use crate::harness::brokers::BrokerKind;
 use crate::harness::cluster::{Cluster, Layout, NewTopic, until};
 use crate::harness::process::{Output, Run};
 use crate::report::Outcome;
@@ -62,24 +62,27 @@ const STEPS_AFTER_A_KILL: [Step; 3] = [
 ];
 
 struct Takeover<'a> {
-    ours: &'a Kind,
+    ours: &'a BrokerKind,
     kafka: &'a Java,
     kcat: &'a Kcat,
     cluster: Cluster,
 }
 
 /// Takes over a Kafka cluster with ACLs, users and quotas.
-pub fn run_with_clients(ours: &Kind, kafka: &Java) -> Result<Vec<Outcome>, Failure> {
+pub fn run_with_clients(ours: &BrokerKind, kafka: &Java) -> Result<Vec<Outcome>, Failure> {
     clients::run(ours, kafka)
 }
 
 /// Takes over one Kafka cluster that was shut down gracefully and one that was killed.
-pub fn run(ours: &Kind, kafka: &Java, kcat: &Kcat) -> Result<Vec<Outcome>, Failure> {
+pub fn run(ours: &BrokerKind, kafka: &Java, kcat: &Kcat) -> Result<Vec<Outcome>, Failure> {
     let mut outcomes = Vec::new();
-    let ways: [(&[Step], bool); 2] = [(&STEPS, false), (&STEPS_AFTER_A_KILL, true)];
-    for (steps, is_killed) in ways {
-        let mut cluster = Cluster::start(&Kind::Kafka(kafka.clone()), &Layout::in_zookeeper(3, 1))?;
-        fill(&cluster, kafka, kcat)?;
+    let scenarios: [(&[Step], bool); 2] = [(&STEPS, false), (&STEPS_AFTER_A_KILL, true)];
+    for (steps, is_killed) in scenarios {
+        let mut cluster = Cluster::start(
+            &BrokerKind::Kafka(kafka.clone()),
+            &Layout::in_zookeeper(3, 1),
+        )?;
+        populate_cluster(&cluster, kafka, kcat)?;
         for id in [2, 1, 0] {
             let node = cluster.node(id)?;
             match is_killed {
@@ -104,9 +107,9 @@ fn run_steps(mut takeover: Takeover<'_>, steps: &[Step]) -> Vec<Outcome> {
     let mut outcomes = Vec::new();
     for (name, step) in steps {
         let result = step(&mut takeover);
-        let goes_on = result.is_ok();
+        let passed = result.is_ok();
         outcomes.push(Outcome::of(*name, result));
-        if !goes_on {
+        if !passed {
             let kept = takeover.cluster.keep();
             eprintln!("the cluster is kept at {kept}");
             break;
@@ -124,8 +127,7 @@ fn lines(topic: &str, first: usize, count: usize) -> String {
 
 /// Creates topics with different producer settings, a deleted topic, and a group with a committed
 /// offset.
-// RENAME fill populate_cluster
-fn fill(cluster: &Cluster, kafka: &Java, kcat: &Kcat) -> Result<(), Failure> {
+fn populate_cluster(cluster: &Cluster, kafka: &Java, kcat: &Kcat) -> Result<(), Failure> {
     let admin = cluster.admin();
     let bootstrap = cluster.bootstrap();
     let settings = [
@@ -133,13 +135,13 @@ fn fill(cluster: &Cluster, kafka: &Java, kcat: &Kcat) -> Result<(), Failure> {
         ["enable.idempotence=false", "compression.codec=lz4"],
     ];
     for (topic, settings) in TOPICS.iter().zip(settings) {
-        let new = NewTopic::spread(topic, 3, 3)
+        let new = NewTopic::auto_assigned(topic, 3, 3)
             .with("min.insync.replicas", "2")
             .with("retention.ms", "-1");
         admin.create(&new)?;
         write(kcat, &bootstrap, topic, lines(topic, 0, RECORDS), &settings)?;
     }
-    admin.create(&NewTopic::spread("gone", 2, 3))?;
+    admin.create(&NewTopic::auto_assigned("gone", 2, 3))?;
     write(kcat, &bootstrap, "gone", lines("gone", 0, 10), &[])?;
     admin.delete("gone")?;
     let read = read_as_group(kafka, &bootstrap, COMMITTED)?.success()?;
@@ -184,7 +186,7 @@ fn read_as_group(kafka: &Java, bootstrap: &str, count: usize) -> Result<Output, 
 
 impl Takeover<'_> {
     fn import(&mut self, more: &[&str]) -> Result<Output, Failure> {
-        let Kind::Highwater(program) = self.ours else {
+        let BrokerKind::Highwater(program) = self.ours else {
             return Err("only a Highwater broker takes a cluster over".to_owned());
         };
         let mut files = Vec::new();
@@ -199,10 +201,9 @@ impl Takeover<'_> {
             .output()
     }
 
-    // RENAME tree dump_znodes
-    fn tree(&mut self) -> Result<String, Failure> {
+    fn dump_znodes(&mut self) -> Result<String, Failure> {
         let connect = self.cluster.zookeeper()?.connect();
-        Ok(format!("{:?}", self.kafka.tree(&connect)?))
+        Ok(format!("{:?}", self.kafka.read_znode_tree(&connect)?))
     }
 }
 
@@ -220,26 +221,26 @@ fn start_fails_before_import(takeover: &mut Takeover<'_>) -> Result<(), Failure>
 }
 
 fn dry_run_changes_nothing(takeover: &mut Takeover<'_>) -> Result<(), Failure> {
-    let before = takeover.tree()?;
+    let before = takeover.dump_znodes()?;
     let reported = takeover.import(&["--dry-run"])?.success()?.text();
     let missing = TOPICS.iter().find(|topic| !reported.contains(**topic));
     if let Some(topic) = missing {
         return Err(format!("the dry run does not list {topic}: {reported}"));
     }
-    match takeover.tree()? == before {
+    match takeover.dump_znodes()? == before {
         true => Ok(()),
         false => Err("the dry run changed the znodes".to_owned()),
     }
 }
 
 fn import_fails_while_sessions_are_alive(takeover: &mut Takeover<'_>) -> Result<(), Failure> {
-    let refused = takeover.import(&[])?;
-    let reported = refused.all();
+    let output = takeover.import(&[])?;
+    let reported = output.combined_text();
     let parts = ["/brokers/ids/0: broker 0 runs", "nothing was changed"];
-    if refused.is_success() || parts.iter().any(|part| !reported.contains(part)) {
+    if output.is_success() || parts.iter().any(|part| !reported.contains(part)) {
         return Err(format!("unexpected output: {reported}"));
     }
-    match takeover.tree()?.contains("/highwater") {
+    match takeover.dump_znodes()?.contains("/highwater") {
         false => Ok(()),
         true => Err("the tree has znodes of Highwater".to_owned()),
     }
@@ -264,10 +265,10 @@ fn import_succeeds(takeover: &mut Takeover<'_>) -> Result<(), Failure> {
     for topic in TOPICS {
         until(TIMEOUT, "all replicas are in sync", || {
             let view = admin.topic(topic)?;
-            let whole = |replicas: usize, isr: usize| replicas == 3 && isr == 3;
+            let is_in_sync = |replicas: usize, isr: usize| replicas == 3 && isr == 3;
             let mut all = view.partitions.iter();
             Ok(all
-                .all(|view| whole(view.replicas.len(), view.isr.len()))
+                .all(|view| is_in_sync(view.replicas.len(), view.isr.len()))
                 .then_some(()))
         })?;
     }
@@ -339,14 +340,14 @@ fn data_is_preserved(takeover: &mut Takeover<'_>) -> Result<(), Failure> {
         .success()?
         .text();
     let committed = COMMITTED.to_string();
-    let shown = groups.lines().any(|line| {
+    let is_listed = groups.lines().any(|line| {
         let mut words = line.split_whitespace();
         words.next() == Some(GROUP)
             && words.next() == Some(TOPICS[0])
             && words.next() == Some("0")
             && words.next() == Some(&committed)
     });
-    match shown {
+    match is_listed {
         true => Ok(()),
         false => Err(format!("{COMMITTED} is not the committed offset: {groups}")),
     }
@@ -371,8 +372,3 @@ fn clients_resume(takeover: &mut Takeover<'_>) -> Result<(), Failure> {
         )),
     }
 }
-// RENAME all ways scenarios
-// RENAME all goes_on passed
-// RENAME all refused output
-// RENAME all whole is_in_sync
-// RENAME all shown is_listed

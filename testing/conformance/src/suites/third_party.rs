@@ -7,7 +7,7 @@
 
 use std::path::Path;
 
-use crate::harness::brokers::{Broker, Kind};
+use crate::harness::brokers::{Broker, BrokerKind};
 use crate::harness::process::Run;
 use crate::report::{CheckStatus, Outcome, Tally};
 use crate::{Failure, target};
@@ -59,18 +59,18 @@ const MULTI_BROKER_PREFIX: &str = "among several, ";
 
 /// Returns the unsupported feature that `test` needs on a cluster of `nodes` brokers, if any.
 #[must_use]
-// RENAME unsupported unsupported_feature
-pub fn unsupported(test: &str, nodes: usize) -> Option<&'static str> {
+pub fn unsupported_feature(test: &str, nodes: usize) -> Option<&'static str> {
     let lines = UNSUPPORTED
         .lines()
         .filter_map(|line| line.split_once(" = "));
-    let mut found = lines.filter(
-        |(pattern, _)| match pattern.strip_prefix(MULTI_BROKER_PREFIX) {
-            Some(pattern) => nodes > 1 && matches_glob(pattern, test),
-            None => matches_glob(pattern, test),
-        },
-    );
-    found.next().map(|(_, what)| what.trim())
+    let mut matching =
+        lines.filter(
+            |(pattern, _)| match pattern.strip_prefix(MULTI_BROKER_PREFIX) {
+                Some(pattern) => nodes > 1 && matches_glob(pattern, test),
+                None => matches_glob(pattern, test),
+            },
+        );
+    matching.next().map(|(_, feature)| feature.trim())
 }
 
 /// Returns whether `name` matches a pattern with `*` wildcards.
@@ -87,13 +87,18 @@ pub(crate) fn matches_glob(pattern: &str, name: &str) -> bool {
 /// Runs a suite against a new cluster of `nodes` brokers. Returns the tests that it reports by
 /// name, and the totals.
 #[must_use]
-pub fn run(kind: &Kind, suite: &Suite, scripts: &Path, nodes: usize) -> (Vec<Outcome>, Tally) {
+pub fn run(
+    kind: &BrokerKind,
+    suite: &Suite,
+    scripts: &Path,
+    nodes: usize,
+) -> (Vec<Outcome>, Tally) {
     match run_script(kind, suite, scripts, nodes) {
         Ok(printed) => parse_output(suite.name, &printed),
-        Err(why) => {
+        Err(reason) => {
             let outcomes = vec![Outcome::of::<()>(
                 completion_check_name(suite.name),
-                Err(why),
+                Err(reason),
             )];
             let tally = Tally::of(&outcomes);
             (outcomes, tally)
@@ -106,7 +111,12 @@ fn completion_check_name(suite: &str) -> String {
     format!("{suite}: comes to its end")
 }
 
-fn run_script(kind: &Kind, suite: &Suite, scripts: &Path, nodes: usize) -> Result<String, Failure> {
+fn run_script(
+    kind: &BrokerKind,
+    suite: &Suite,
+    scripts: &Path,
+    nodes: usize,
+) -> Result<String, Failure> {
     let script = scripts.join(suite.name).with_extension("sh");
     if !script.is_file() {
         return Err(format!("the script {} does not exist", script.display()));
@@ -135,11 +145,11 @@ fn parse_output(suite: &str, printed: &str) -> (Vec<Outcome>, Tally) {
         let Some((word, rest)) = line.split_once(' ') else {
             continue;
         };
-        let why = || rest.chars().take(200).collect();
-        let ending = match word {
+        let reason = || rest.chars().take(200).collect();
+        let status = match word {
             "PASS" => CheckStatus::Passed,
-            "FAIL" | "FAILED" | "ERROR" => CheckStatus::Failed(why()),
-            "SKIP" | "SKIPPED" | "ignored" => CheckStatus::Skipped(why()),
+            "FAIL" | "FAILED" | "ERROR" => CheckStatus::Failed(reason()),
+            "SKIP" | "SKIPPED" | "ignored" => CheckStatus::Skipped(reason()),
             _ => continue,
         };
         // A count in brackets may precede the name.
@@ -149,14 +159,14 @@ fn parse_output(suite: &str, printed: &str) -> (Vec<Outcome>, Tally) {
         let test = words.next().unwrap_or(rest);
         outcomes.push(Outcome {
             name: format!("{suite}: {test}"),
-            status: ending,
+            status,
         });
     }
     let last = printed.lines().last().unwrap_or("nothing was printed");
-    let counted = Tally::parse(last).filter(|tally| tally.passed > 0);
-    let ended = counted.ok_or_else(|| last.to_owned());
-    outcomes.push(Outcome::of(completion_check_name(suite), ended));
-    let tally = counted.unwrap_or_else(|| Tally::of(&outcomes));
+    let totals = Tally::parse(last).filter(|tally| tally.passed > 0);
+    let completion = totals.ok_or_else(|| last.to_owned());
+    outcomes.push(Outcome::of(completion_check_name(suite), completion));
+    let tally = totals.unwrap_or_else(|| Tally::of(&outcomes));
     (outcomes, tally)
 }
 
@@ -177,18 +187,18 @@ mod tests {
                 && !matches_glob("s: *b", "s: abc")
         );
         assert_eq!(
-            unsupported("java-tools: share-consumer", 1),
+            unsupported_feature("java-tools: share-consumer", 1),
             Some("share groups")
         );
-        assert_eq!(unsupported("java-tools: topic-create", 1), None);
+        assert_eq!(unsupported_feature("java-tools: topic-create", 1), None);
     }
 
     #[test]
     fn multi_broker_exception_does_not_apply_to_single_broker() {
         let test =
             "kafka-python: test/integration/test_admin_integration.py::test_alter_replica_log_dirs";
-        assert_eq!(unsupported(test, 1), None);
-        assert!(unsupported(test, 3).is_some());
+        assert_eq!(unsupported_feature(test, 1), None);
+        assert!(unsupported_feature(test, 3).is_some());
     }
 
     #[test]
@@ -216,9 +226,3 @@ mod tests {
         }
     }
 }
-// RENAME all found matching
-// RENAME all what feature
-// RENAME all ending status
-// RENAME all ended completion
-// RENAME all counted totals
-// RENAME all why reason

@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use super::{Missing, announce, require, tool_dir};
+use super::{Missing, announce_download, require, tool_dir};
 use crate::harness::process::{Output, Run};
 
 /// Libraries that kcat may lack on a minimal machine, and the packages that provide them.
@@ -29,40 +29,36 @@ impl Kcat {
     /// Returns a kcat command for the given brokers.
     #[must_use]
     pub fn run(&self, bootstrap: &str) -> Run {
-        self.bare().args(["-b", bootstrap])
+        self.base_command().args(["-b", bootstrap])
     }
 
-    // RENAME bare base_command
-    fn bare(&self) -> Run {
+    fn base_command(&self) -> Run {
         Run::new(&self.program).env("LD_LIBRARY_PATH", &self.libraries)
     }
 }
 
 /// Locates or downloads kcat. Requires `apt-get` and `dpkg`.
 pub fn kcat() -> Result<Kcat, Missing> {
-    let folder = tool_dir("kcat")?;
+    let dir = tool_dir("kcat")?;
     let triple = format!("{}-linux-gnu", std::env::consts::ARCH);
-    let (program, libraries) = (
-        folder.join("usr/bin/kcat"),
-        folder.join("usr/lib").join(triple),
-    );
+    let (program, libraries) = (dir.join("usr/bin/kcat"), dir.join("usr/lib").join(triple));
     let mut kcat = Kcat {
         program,
         libraries,
         version: String::new(),
     };
     if !kcat.program.is_file() {
-        announce("kcat");
-        unpack(&folder, &["kcat", "librdkafka1", "libyajl2"])?;
-        fetch_missing_libraries(&kcat, &folder)?;
+        announce_download("kcat");
+        unpack(&dir, &["kcat", "librdkafka1", "libyajl2"])?;
+        fetch_missing_libraries(&kcat, &dir)?;
     }
-    let says = kcat
-        .bare()
+    let output = kcat
+        .base_command()
         .args(["-V"])
         .output()
         .and_then(Output::success)
         .map_err(Missing)?;
-    let version = says
+    let version = output
         .text()
         .lines()
         .find(|line| line.starts_with("Version"))
@@ -82,7 +78,7 @@ pub fn kcat() -> Result<Kcat, Missing> {
 }
 
 /// Downloads the shared libraries that kcat is missing.
-fn fetch_missing_libraries(kcat: &Kcat, folder: &Path) -> Result<(), Missing> {
+fn fetch_missing_libraries(kcat: &Kcat, dir: &Path) -> Result<(), Missing> {
     for _ in 0..LIBRARIES.len() {
         let listed = Run::new("ldd")
             .env("LD_LIBRARY_PATH", &kcat.libraries)
@@ -96,7 +92,7 @@ fn fetch_missing_libraries(kcat: &Kcat, folder: &Path) -> Result<(), Missing> {
             packages.ok_or_else(|| Missing(format!("kcat needs {}", line.trim())))?;
         let fetched = packages
             .iter()
-            .any(|package| unpack(folder, &[package]).is_ok());
+            .any(|package| unpack(dir, &[package]).is_ok());
         if !fetched {
             return Err(Missing(format!("kcat needs {}", line.trim())));
         }
@@ -105,7 +101,7 @@ fn fetch_missing_libraries(kcat: &Kcat, folder: &Path) -> Result<(), Missing> {
 }
 
 /// Unpacks a package and all its dependencies that are not installed.
-pub(super) fn unpack_with_dependencies(folder: &Path, package: &str) -> Result<(), Missing> {
+pub(super) fn unpack_with_dependencies(dir: &Path, package: &str) -> Result<(), Missing> {
     require("apt-get")?;
     let install = ["install", "--simulate", "--no-install-recommends", package];
     let simulated = run_apt_get(|| Run::new("apt-get").args(install))?;
@@ -118,7 +114,7 @@ pub(super) fn unpack_with_dependencies(folder: &Path, package: &str) -> Result<(
     if !packages.contains(&package) {
         packages.push(package);
     }
-    unpack(folder, &packages)
+    unpack(dir, &packages)
 }
 
 /// Runs an `apt-get` command and returns its output. If it fails, updates the package lists and
@@ -138,22 +134,22 @@ fn run_apt_get(run: impl Fn() -> Run) -> Result<String, Missing> {
         .timeout_seconds(300)
         .output()
         .and_then(Output::success);
-    updated.map_err(|why| Missing(format!("apt-get update: {why}")))?;
-    let output = attempt().map_err(|why| Missing(format!("apt-get: {why}")))?;
+    updated.map_err(|reason| Missing(format!("apt-get update: {reason}")))?;
+    let output = attempt().map_err(|reason| Missing(format!("apt-get: {reason}")))?;
     Ok(output.text())
 }
 
 /// Downloads and unpacks packages.
-pub(super) fn unpack(folder: &Path, packages: &[&str]) -> Result<(), Missing> {
+pub(super) fn unpack(dir: &Path, packages: &[&str]) -> Result<(), Missing> {
     require("apt-get")?;
     require("dpkg")?;
     let download = || Run::new("apt-get").args(["download", "-q"]).args(packages);
-    run_apt_get(|| download().current_dir(folder))?;
-    let listed = std::fs::read_dir(folder).map_err(|error| Missing(error.to_string()))?;
+    run_apt_get(|| download().current_dir(dir))?;
+    let listed = std::fs::read_dir(dir).map_err(|error| Missing(error.to_string()))?;
     for entry in listed.flatten() {
         let path = entry.path();
         if path.extension().is_some_and(|extension| extension == "deb") {
-            let run = Run::new("dpkg").args(["-x".as_ref(), path.as_os_str(), folder.as_os_str()]);
+            let run = Run::new("dpkg").args(["-x".as_ref(), path.as_os_str(), dir.as_os_str()]);
             run.output().and_then(Output::success).map_err(Missing)?;
             std::fs::remove_file(&path).map_err(|error| Missing(error.to_string()))?;
         }
@@ -163,11 +159,11 @@ pub(super) fn unpack(folder: &Path, packages: &[&str]) -> Result<(), Missing> {
 
 /// Returns about 30 MB of real text: the files of the Unicode Character Database.
 pub fn data_set() -> Result<Vec<PathBuf>, Missing> {
-    let folder = tool_dir("unicode-data")?;
-    let texts = folder.join("usr/share/unicode");
+    let dir = tool_dir("unicode-data")?;
+    let texts = dir.join("usr/share/unicode");
     if !texts.is_dir() {
-        announce("the data set");
-        unpack(&folder, &["unicode-data"])?;
+        announce_download("the data set");
+        unpack(&dir, &["unicode-data"])?;
     }
     let listed = std::fs::read_dir(&texts).map_err(|error| Missing(error.to_string()))?;
     let is_text = |path: &PathBuf| path.extension().is_some_and(|extension| extension == "txt");
@@ -179,6 +175,3 @@ pub fn data_set() -> Result<Vec<PathBuf>, Missing> {
     files.sort();
     Ok(files)
 }
-// RENAME all says output
-// RENAME all why reason
-// RENAME all folder dir

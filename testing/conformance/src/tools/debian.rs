@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use super::{Missing, announce, apt, require, tool_dir};
+use super::{Missing, announce_download, apt, require, tool_dir};
 use crate::harness::process::{Output, Run};
 
 /// Locates or bootstraps a Debian root file system with systemd, of the same release as the host.
@@ -14,13 +14,17 @@ pub fn debian() -> Result<PathBuf, Missing> {
         return Ok(root);
     }
     require("unshare")?;
-    announce("a Debian system");
+    announce_download("a Debian system");
     apt::unpack(&tools, &["debootstrap"])?;
     let unfinished = tools.join("unfinished");
     drop(std::fs::remove_dir_all(&unfinished));
     let run = Run::new(tools.join("usr/sbin/debootstrap"))
         .env("DEBOOTSTRAP_DIR", tools.join("usr/share/debootstrap"))
-        .args(["--variant=minbase", "--include=systemd", &suite()])
+        .args([
+            "--variant=minbase",
+            "--include=systemd",
+            &host_release_name(),
+        ])
         .args([&unfinished])
         .timeout_seconds(900);
     run.output().and_then(Output::success).map_err(Missing)?;
@@ -30,8 +34,7 @@ pub fn debian() -> Result<PathBuf, Missing> {
 
 /// Returns the host's release name, so that the guest has the library versions that binaries are
 /// linked against.
-// RENAME suite host_release_name
-fn suite() -> String {
+fn host_release_name() -> String {
     let text = std::fs::read_to_string("/etc/os-release").unwrap_or_default();
     let name = text
         .lines()

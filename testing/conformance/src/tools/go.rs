@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use super::{Missing, announce, require, tool_dir};
+use super::{Missing, announce_download, require, tool_dir};
 use crate::harness::process::{Output, Run};
 use crate::root;
 
@@ -43,7 +43,7 @@ pub fn go_client() -> Result<GoClient, Missing> {
     require("go")?;
     let program = tool_dir("go")?.join("client");
     let source = root().join("testing/conformance/go");
-    announce("and building the Go client");
+    announce_download("and building the Go client");
     Run::new("go")
         .args([
             "build".as_ref(),
@@ -55,7 +55,7 @@ pub fn go_client() -> Result<GoClient, Missing> {
         .timeout_seconds(600)
         .output()
         .and_then(Output::success)
-        .map_err(|why| Missing(format!("go build: {why}")))?;
+        .map_err(|reason| Missing(format!("go build: {reason}")))?;
     let go = Run::new("go")
         .args(["env", "GOVERSION"])
         .output()
@@ -64,4 +64,3 @@ pub fn go_client() -> Result<GoClient, Missing> {
     let version = format!("franz-go {}, {}", version_of("twmb/franz-go"), go.trim());
     Ok(GoClient { program, version })
 }
-// RENAME all why reason

@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use super::maven::jars;
+use super::maven::download_jars;
 use super::{Missing, require};
 use crate::harness::process::{Output, Run};
 use crate::root;
@@ -91,13 +91,12 @@ impl Java {
     /// Returns a command that runs `class` with a small heap, for tools and clients.
     #[must_use]
     pub fn run(&self, class: &str) -> Run {
-        self.sized("256m", class)
+        self.run_with_heap("256m", class)
     }
 
     /// Returns a command that runs `class` with the maximum heap size `heap`.
     #[must_use]
-    // RENAME sized run_with_heap
-    pub fn sized(&self, heap: &str, class: &str) -> Run {
+    pub fn run_with_heap(&self, heap: &str, class: &str) -> Run {
         Run::new("java")
             .args([
                 format!("-Xmx{heap}").as_str(),
@@ -135,8 +134,7 @@ impl Java {
     /// Returns a command that runs Kafka's broker with the maximum heap size `heap`, for brokers
     /// that share a machine.
     #[must_use]
-    // RENAME sized_broker broker_with_heap
-    pub fn sized_broker(&self, heap: &str, class: &str) -> Run {
+    pub fn broker_with_heap(&self, heap: &str, class: &str) -> Run {
         Run::new("java").args([
             format!("-Xmx{heap}").as_str(),
             "-XX:+UseSerialGC",
@@ -156,7 +154,7 @@ impl Java {
     /// Returns a command that runs `testing/conformance/java/Chaos.java`.
     #[must_use]
     pub fn chaos(&self) -> Run {
-        self.sized("768m", "Chaos")
+        self.run_with_heap("768m", "Chaos")
     }
 
     /// Returns a command that runs `testing/conformance/java/Bank.java`.
@@ -173,14 +171,17 @@ impl Java {
 
     /// Compiles the test programs if any source is newer than its class file.
     fn compile(&self) -> Result<(), Missing> {
-        let age = |path: &Path| path.metadata().and_then(|found| found.modified()).ok();
+        let modified_at = |path: &Path| {
+            path.metadata()
+                .and_then(|metadata| metadata.modified())
+                .ok()
+        };
         let classes = self.dir.join("classes");
         let sources =
             PROGRAMS.map(|name| root().join(format!("testing/conformance/java/{name}.java")));
-        let fresh = PROGRAMS
-            .iter()
-            .zip(&sources)
-            .all(|(name, source)| age(&classes.join(format!("{name}.class"))) > age(source));
+        let fresh = PROGRAMS.iter().zip(&sources).all(|(name, source)| {
+            modified_at(&classes.join(format!("{name}.class"))) > modified_at(source)
+        });
         if fresh {
             return Ok(());
         }
@@ -195,7 +196,7 @@ impl Java {
             .args(sources)
             .output()
             .and_then(Output::success)
-            .map_err(|why| Missing(format!("javac: {why}")))?;
+            .map_err(|reason| Missing(format!("javac: {reason}")))?;
         Ok(())
     }
 
@@ -234,26 +235,25 @@ impl Java {
 /// Locates or downloads the jars of [`KAFKA_VERSION`] and compiles the test programs. Requires a
 /// JDK and Maven.
 pub fn java() -> Result<Java, Missing> {
-    let java = of_release(KAFKA_4)?;
+    let java = install_release(KAFKA_4)?;
     java.compile()?;
     Ok(java)
 }
 
 /// Locates or downloads the jars of one of [`KAFKA_4_VERSIONS`].
 pub fn kafka_4(kafka: &'static str) -> Result<Java, Missing> {
-    of_release(Release { kafka, ..KAFKA_4 })
+    install_release(Release { kafka, ..KAFKA_4 })
 }
 
 /// Locates or downloads the jars of [`KAFKA_3_VERSION`].
 pub fn kafka_3() -> Result<Java, Missing> {
-    of_release(KAFKA_3)
+    install_release(KAFKA_3)
 }
 
-// RENAME of_release install_release
-fn of_release(release: Release) -> Result<Java, Missing> {
+fn install_release(release: Release) -> Result<Java, Missing> {
     require("java")?;
     let (file, text, _) = release.logging;
-    let folder = jars(
+    let dir = download_jars(
         &format!("kafka-{}", release.kafka),
         "Kafka's jars",
         &[
@@ -263,20 +263,15 @@ fn of_release(release: Release) -> Result<Java, Missing> {
         ],
         &[(file, text)],
     )?;
-    let says = Run::new("java")
+    let output = Run::new("java")
         .args(["-version"])
         .output()
         .map_err(Missing)?
-        .all();
+        .combined_text();
     Ok(Java {
-        dir: folder,
+        dir,
         release,
         options: Vec::new(),
-        version: says.split('"').nth(1).unwrap_or("?").to_owned(),
+        version: output.split('"').nth(1).unwrap_or("?").to_owned(),
     })
 }
-// RENAME all says output
-// RENAME all found metadata
-// RENAME all age modified_at
-// RENAME all why reason
-// RENAME all folder dir

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use super::maven::{Artifact, jars};
+use super::maven::{Artifact, download_jars};
 use super::{Missing, require};
 use crate::harness::process::{Output, Run};
 use crate::root;
@@ -29,14 +29,14 @@ impl JavaProgram {
     /// Returns a command that runs `class` with a small heap.
     #[must_use]
     pub fn run(&self, class: &str) -> Run {
-        let folder = self.dir.display();
+        let dir = self.dir.display();
         Run::new("java").args([
             "-Xmx384m",
             "-XX:+UseSerialGC",
             "-XX:TieredStopAtLevel=1",
-            &format!("-Dlog4j2.configurationFile={folder}/log4j2.xml"),
+            &format!("-Dlog4j2.configurationFile={dir}/log4j2.xml"),
             "-cp",
-            &format!("{folder}/classes:{}:{folder}/lib/*", self.sources.display()),
+            &format!("{dir}/classes:{}:{dir}/lib/*", self.sources.display()),
             class,
         ])
     }
@@ -50,9 +50,9 @@ pub fn java_program(name: &str, artifacts: &[Artifact<'_>]) -> Result<JavaProgra
     let version = artifacts.first().map_or("", |[_, _, version]| version);
     let mut all = artifacts.to_vec();
     all.push(LOGGER);
-    let named = format!("{name}-{version}");
-    let folder = jars(
-        &named,
+    let dir_name = format!("{name}-{version}");
+    let dir = download_jars(
+        &dir_name,
         &format!("{name}'s jars"),
         &all,
         &[("log4j2.xml", LOGGING)],
@@ -62,18 +62,15 @@ pub fn java_program(name: &str, artifacts: &[Artifact<'_>]) -> Result<JavaProgra
     let listed = listed.map_err(|error| Missing(format!("{}: {error}", sources.display())))?;
     let paths = listed.flatten().map(|entry| entry.path());
     let is_source = |path: &PathBuf| path.extension().is_some_and(|ending| ending == "java");
-    let compile = Run::new("javac").args(["-cp", &format!("{}/lib/*", folder.display()), "-d"]);
+    let compile = Run::new("javac").args(["-cp", &format!("{}/lib/*", dir.display()), "-d"]);
     let compile = compile
-        .args([folder.join("classes")])
+        .args([dir.join("classes")])
         .args(paths.filter(is_source));
     let compiled = compile.output().and_then(Output::success);
-    compiled.map_err(|why| Missing(format!("javac: {why}")))?;
+    compiled.map_err(|reason| Missing(format!("javac: {reason}")))?;
     Ok(JavaProgram {
-        dir: folder,
+        dir,
         sources,
         version: version.to_owned(),
     })
 }
-// RENAME all named dir_name
-// RENAME all why reason
-// RENAME all folder dir

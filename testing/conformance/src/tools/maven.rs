@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use super::{Missing, announce, require, tool_dir};
+use super::{Missing, announce_download, require, tool_dir};
 use crate::harness::process::{Output, Run};
 
 /// Maven coordinates: group, name and version.
@@ -10,22 +10,21 @@ pub(super) type Artifact<'a> = [&'a str; 3];
 
 /// Downloads the artifacts and their dependencies into `lib` under the tool directory `name`,
 /// unless that was done before. Also writes `files` to that directory.
-// RENAME jars download_jars
-pub(super) fn jars(
+pub(super) fn download_jars(
     name: &str,
-    what: &str,
+    description: &str,
     artifacts: &[Artifact<'_>],
     files: &[(&str, &str)],
 ) -> Result<PathBuf, Missing> {
-    let folder = tool_dir(name)?;
-    if folder.join("ready").is_file() {
-        return Ok(folder);
+    let dir = tool_dir(name)?;
+    if dir.join("ready").is_file() {
+        return Ok(dir);
     }
     require("mvn")?;
-    announce(what);
-    write(&folder.join("pom.xml"), &project(artifacts))?;
+    announce_download(description);
+    write(&dir.join("pom.xml"), &render_pom(artifacts))?;
     for (file, text) in files {
-        write(&folder.join(file), text)?;
+        write(&dir.join(file), text)?;
     }
     Run::new("mvn")
         .args([
@@ -34,17 +33,16 @@ pub(super) fn jars(
             "dependency:copy-dependencies",
             "-DoutputDirectory=lib",
         ])
-        .current_dir(&folder)
+        .current_dir(&dir)
         .timeout_seconds(900)
         .output()
         .and_then(Output::success)
-        .map_err(|why| Missing(format!("mvn: {why}")))?;
-    write(&folder.join("ready"), "")?;
-    Ok(folder)
+        .map_err(|reason| Missing(format!("mvn: {reason}")))?;
+    write(&dir.join("ready"), "")?;
+    Ok(dir)
 }
 
-// RENAME project render_pom
-fn project(artifacts: &[Artifact<'_>]) -> String {
+fn render_pom(artifacts: &[Artifact<'_>]) -> String {
     let dependencies: String = artifacts
         .iter()
         .map(|[group, artifact, version]| {
@@ -65,6 +63,3 @@ fn write(path: &Path, text: &str) -> Result<(), Missing> {
         .and_then(|()| std::fs::write(path, text))
         .map_err(|error| Missing(format!("{}: {error}", path.display())))
 }
-// RENAME all what description
-// RENAME all why reason
-// RENAME all folder dir

@@ -25,7 +25,7 @@ pub use java::{Java, KAFKA_3_VERSION, KAFKA_4_VERSIONS, KAFKA_VERSION, java, kaf
 pub use java_program::{JavaProgram, java_program};
 pub use node::{Node, node};
 pub use postgres::{Postgres, postgres};
-pub use preload::{counting, disk_faults, faketime};
+pub use preload::{counting_library, disk_faults, faketime};
 pub use prometheus::{Prometheus, java_exporter, prometheus};
 pub use python::{Python, faust, python};
 pub use strace::{Strace, strace};
@@ -46,16 +46,16 @@ impl std::fmt::Display for Missing {
 
 /// Creates and returns the download directory of a tool.
 fn tool_dir(name: &str) -> Result<PathBuf, Missing> {
-    let folder = target().join("tools").join(name);
-    std::fs::create_dir_all(&folder)
-        .map_err(|error| Missing(format!("{}: {error}", folder.display())))?;
-    Ok(folder)
+    let dir = target().join("tools").join(name);
+    std::fs::create_dir_all(&dir)
+        .map_err(|error| Missing(format!("{}: {error}", dir.display())))?;
+    Ok(dir)
 }
 
 /// Returns whether `program` is on the `PATH`.
 fn on_path(program: &str) -> bool {
     let paths = std::env::var_os("PATH").unwrap_or_default();
-    std::env::split_paths(&paths).any(|folder| folder.join(program).is_file())
+    std::env::split_paths(&paths).any(|dir| dir.join(program).is_file())
 }
 
 fn require(program: &str) -> Result<(), Missing> {
@@ -67,9 +67,6 @@ fn require(program: &str) -> Result<(), Missing> {
 }
 
 /// Prints a progress message before a slow download.
-// RENAME announce announce_download
-fn announce(what: &str) {
-    eprintln!("fetching {what} …");
+fn announce_download(description: &str) {
+    eprintln!("fetching {description} …");
 }
-// RENAME all what description
-// RENAME all folder dir

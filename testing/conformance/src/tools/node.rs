@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use super::{Missing, announce, require, tool_dir};
+use super::{Missing, announce_download, require, tool_dir};
 use crate::harness::process::{Output, Run};
 use crate::root;
 
@@ -28,42 +28,38 @@ impl Node {
 /// Installs the packages if necessary. Requires `node` and `npm`.
 pub fn node() -> Result<Node, Missing> {
     require("node")?;
-    let folder = tool_dir("node")?;
-    let modules = folder.join("node_modules");
-    let wanted = std::fs::read_to_string(root().join("testing/conformance/node/package-lock.json"));
-    let wanted = wanted.map_err(|error| Missing(error.to_string()))?;
+    let dir = tool_dir("node")?;
+    let modules = dir.join("node_modules");
+    let lock_file =
+        std::fs::read_to_string(root().join("testing/conformance/node/package-lock.json"));
+    let lock_file = lock_file.map_err(|error| Missing(error.to_string()))?;
     // `ready` is a copy of the lock file that was last installed.
-    let fetched = std::fs::read_to_string(folder.join("ready")).unwrap_or_default();
-    if fetched != wanted {
+    let installed = std::fs::read_to_string(dir.join("ready")).unwrap_or_default();
+    if installed != lock_file {
         require("npm")?;
-        announce("the packages of Node.js");
+        announce_download("the packages of Node.js");
         for file in ["package.json", "package-lock.json"] {
             let source = root().join("testing/conformance/node").join(file);
-            std::fs::copy(&source, folder.join(file))
+            std::fs::copy(&source, dir.join(file))
                 .map_err(|error| Missing(format!("{}: {error}", source.display())))?;
         }
         Run::new("npm")
             .args(["ci", "--silent"])
-            .current_dir(&folder)
+            .current_dir(&dir)
             .timeout_seconds(300)
             .output()
             .and_then(Output::success)
-            .map_err(|why| Missing(format!("npm: {why}")))?;
-        std::fs::write(folder.join("ready"), &wanted)
+            .map_err(|reason| Missing(format!("npm: {reason}")))?;
+        std::fs::write(dir.join("ready"), &lock_file)
             .map_err(|error| Missing(error.to_string()))?;
     }
     let package = std::fs::read_to_string(modules.join("kafkajs/package.json")).unwrap_or_default();
     let line = package.lines().find(|line| line.contains("\"version\""));
     let library = line.and_then(|line| line.split('"').nth(3)).unwrap_or("?");
-    let says = Run::new("node")
+    let output = Run::new("node")
         .args(["--version"])
         .output()
         .map_err(Missing)?;
-    let version = format!("kafkajs {library}, Node.js {}", says.text().trim());
+    let version = format!("kafkajs {library}, Node.js {}", output.text().trim());
     Ok(Node { modules, version })
 }
-// RENAME all wanted lock_file
-// RENAME all fetched installed
-// RENAME all says output
-// RENAME all why reason
-// RENAME all folder dir

@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use super::{Missing, announce, apt, require, tool_dir};
+use super::{Missing, announce_download, apt, require, tool_dir};
 use crate::Failure;
 use crate::harness::process::{Output, Run};
 
@@ -21,19 +21,19 @@ pub struct Postgres {
 /// Locates or downloads the PostgreSQL version of this Debian release.
 pub fn postgres() -> Result<Postgres, Missing> {
     require("setpriv")?;
-    let folder = tool_dir("postgresql")?;
-    let versions = folder.join("usr/lib/postgresql");
+    let dir = tool_dir("postgresql")?;
+    let versions = dir.join("usr/lib/postgresql");
     if !versions.is_dir() {
-        announce("PostgreSQL");
+        announce_download("PostgreSQL");
         // `postgresql` is a metapackage that depends on the versioned package.
         let listed = Run::new("apt-cache")
             .args(["depends", "postgresql"])
             .output();
         let listed = listed.and_then(Output::success).map_err(Missing)?.text();
-        let named = listed
+        let package = listed
             .lines()
             .find_map(|line| line.trim().strip_prefix("Depends: "));
-        apt::unpack_with_dependencies(&folder, named.unwrap_or("postgresql"))?;
+        apt::unpack_with_dependencies(&dir, package.unwrap_or("postgresql"))?;
     }
     let version = std::fs::read_dir(&versions)
         .ok()
@@ -43,12 +43,12 @@ pub fn postgres() -> Result<Postgres, Missing> {
     let triple = format!("{}-linux-gnu", std::env::consts::ARCH);
     let mut found = Postgres {
         programs: version.path().join("bin"),
-        libraries: format!("{0}/usr/lib/{triple}:{0}/lib/{triple}", folder.display()),
+        libraries: format!("{0}/usr/lib/{triple}:{0}/lib/{triple}", dir.display()),
         version: String::new(),
     };
-    let says = found.run("postgres").args(["--version"]).output();
-    let says = says.and_then(Output::success).map_err(Missing)?.text();
-    let number = says
+    let output = found.run("postgres").args(["--version"]).output();
+    let output = output.and_then(Output::success).map_err(Missing)?.text();
+    let number = output
         .split(' ')
         .find(|word| word.starts_with(|first: char| first.is_ascii_digit()));
     found.version = format!("PostgreSQL {}", number.unwrap_or("?").trim());
@@ -60,8 +60,8 @@ impl Postgres {
     pub fn create(&self, data: &Path) -> Result<(), Failure> {
         std::fs::create_dir(data).map_err(|error| format!("{}: {error}", data.display()))?;
         if is_root() {
-            let given = std::os::unix::fs::chown(data, Some(NOBODY), Some(NOBODY));
-            given.map_err(|error| format!("{}: {error}", data.display()))?;
+            let chowned = std::os::unix::fs::chown(data, Some(NOBODY), Some(NOBODY));
+            chowned.map_err(|error| format!("{}: {error}", data.display()))?;
         }
         let create =
             self.run("initdb")
@@ -101,8 +101,3 @@ impl Postgres {
 fn is_root() -> bool {
     rustix::process::geteuid().is_root()
 }
-// RENAME all named package
-// RENAME all found postgres
-// RENAME all says output
-// RENAME all given chowned
-// RENAME all folder dir

@@ -13,8 +13,7 @@ pub fn disk_faults() -> Result<PathBuf, Missing> {
 }
 
 /// Builds `testing/conformance/native/count.c`. Requires a C compiler.
-// RENAME counting counting_library
-pub fn counting() -> Result<PathBuf, Missing> {
+pub fn counting_library() -> Result<PathBuf, Missing> {
     build_library("count")
 }
 
@@ -30,21 +29,21 @@ fn build_library(name: &str) -> Result<PathBuf, Missing> {
         ])
         .output()
         .and_then(Output::success)
-        .map_err(|why| Missing(format!("cc: {why}")))?;
+        .map_err(|reason| Missing(format!("cc: {reason}")))?;
     Ok(library)
 }
 
 /// Locates or downloads libfaketime.
 pub fn faketime() -> Result<PathBuf, Missing> {
-    let folder = tool_dir("faketime")?;
+    let dir = tool_dir("faketime")?;
     let triple = format!("{}-linux-gnu", std::env::consts::ARCH);
-    let library = folder
+    let library = dir
         .join("usr/lib")
         .join(triple)
         .join("faketime/libfaketime.so.1");
     if !library.is_file() {
-        super::announce("libfaketime");
-        apt::unpack(&folder, &["libfaketime"])?;
+        super::announce_download("libfaketime");
+        apt::unpack(&dir, &["libfaketime"])?;
     }
     if library.is_file() {
         Ok(library)
@@ -54,5 +53,3 @@ pub fn faketime() -> Result<PathBuf, Missing> {
         ))
     }
 }
-// RENAME all why reason
-// RENAME all folder dir

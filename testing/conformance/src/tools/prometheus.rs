@@ -2,8 +2,8 @@
 
 use std::path::{Path, PathBuf};
 
-use super::maven::jars;
-use super::{Missing, announce, apt, tool_dir};
+use super::maven::download_jars;
+use super::{Missing, announce_download, apt, tool_dir};
 use crate::Failure;
 use crate::harness::process::{Output, Run};
 
@@ -55,15 +55,15 @@ impl Prometheus {
 
 /// Locates or downloads Prometheus.
 pub fn prometheus() -> Result<Prometheus, Missing> {
-    let folder = tool_dir("prometheus")?;
-    let programs = folder.join("usr/bin");
+    let dir = tool_dir("prometheus")?;
+    let programs = dir.join("usr/bin");
     if !programs.join("prometheus").is_file() {
-        announce("Prometheus");
-        apt::unpack(&folder, &["prometheus"])?;
+        announce_download("Prometheus");
+        apt::unpack(&dir, &["prometheus"])?;
     }
-    let says = Run::new(programs.join("prometheus")).args(["--version"]);
-    let says = says.output().and_then(Output::success).map_err(Missing)?;
-    let all = says.all();
+    let output = Run::new(programs.join("prometheus")).args(["--version"]);
+    let output = output.output().and_then(Output::success).map_err(Missing)?;
+    let all = output.combined_text();
     let version = all.split_whitespace().nth(2).unwrap_or("?");
     let version = format!("Prometheus {}", version.trim_end_matches(','));
     Ok(Prometheus { programs, version })
@@ -72,9 +72,6 @@ pub fn prometheus() -> Result<Prometheus, Missing> {
 /// Locates or downloads the JMX exporter's Java agent. Requires Maven.
 pub fn java_exporter() -> Result<PathBuf, Missing> {
     let artifact = ["io.prometheus.jmx", EXPORTER, EXPORTER_VERSION];
-    let folder = jars("java-exporter", "the JMX exporter", &[artifact], &[])?;
-    Ok(folder.join(format!("lib/{EXPORTER}-{EXPORTER_VERSION}.jar")))
+    let dir = download_jars("java-exporter", "the JMX exporter", &[artifact], &[])?;
+    Ok(dir.join(format!("lib/{EXPORTER}-{EXPORTER_VERSION}.jar")))
 }
-// RENAME all question query
-// RENAME all says output
-// RENAME all folder dir

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use super::{Missing, announce, require, tool_dir};
+use super::{Missing, announce_download, require, tool_dir};
 use crate::harness::process::{Output, Run};
 use crate::root;
 
@@ -54,15 +54,15 @@ pub fn faust() -> Result<Python, Missing> {
 
 /// Locates or creates a virtual environment with `packages`. The first two are reported as its
 /// version.
-fn environment(name: &str, what: &str, packages: &[&str]) -> Result<Python, Missing> {
+fn environment(name: &str, description: &str, packages: &[&str]) -> Result<Python, Missing> {
     require("python3")?;
-    let folder = tool_dir(name)?;
-    let program = folder.join("venv/bin/python");
-    if !folder.join("ready").is_file() {
-        announce(what);
+    let dir = tool_dir(name)?;
+    let program = dir.join("venv/bin/python");
+    if !dir.join("ready").is_file() {
+        announce_download(description);
         let make = Run::new("python3")
             .args(["-m", "venv", "venv"])
-            .current_dir(&folder);
+            .current_dir(&dir);
         make.timeout_seconds(120)
             .output()
             .and_then(Output::success)
@@ -70,18 +70,14 @@ fn environment(name: &str, what: &str, packages: &[&str]) -> Result<Python, Miss
         Run::new(&program)
             .args(["-m", "pip", "install", "-q"])
             .args(packages)
-            .current_dir(&folder)
+            .current_dir(&dir)
             .timeout_seconds(600)
             .output()
             .and_then(Output::success)
-            .map_err(|why| Missing(format!("pip: {why}")))?;
-        std::fs::write(folder.join("ready"), "").map_err(|error| Missing(error.to_string()))?;
+            .map_err(|reason| Missing(format!("pip: {reason}")))?;
+        std::fs::write(dir.join("ready"), "").map_err(|error| Missing(error.to_string()))?;
     }
-    let named: Vec<&str> = packages.iter().take(2).copied().collect();
-    let version = named.join(", ").replace("==", " ");
+    let main_packages: Vec<&str> = packages.iter().take(2).copied().collect();
+    let version = main_packages.join(", ").replace("==", " ");
     Ok(Python { program, version })
 }
-// RENAME all what description
-// RENAME all named main_packages
-// RENAME all why reason
-// RENAME all folder dir

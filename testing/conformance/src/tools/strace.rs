@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use super::{Missing, announce, apt, tool_dir};
+use super::{Missing, announce_download, apt, tool_dir};
 
 /// The directory of the unpacked package.
 #[derive(Clone, Debug)]
@@ -38,7 +38,7 @@ impl Strace {
 pub fn strace() -> Result<Strace, Missing> {
     let strace = Strace(tool_dir("strace")?);
     if !strace.program().is_file() {
-        announce("strace");
+        announce_download("strace");
         apt::unpack_with_dependencies(&strace.0, "strace")?;
     }
     Ok(strace)

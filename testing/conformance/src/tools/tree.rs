@@ -23,8 +23,7 @@ pub type Tree = BTreeMap<String, ZnodeInfo>;
 impl Java {
     /// Reads all znodes under `connect`, which has the format of `zookeeper.connect`. Fails if
     /// znodes disappear during the read.
-    // RENAME tree read_znode_tree
-    pub fn tree(&self, connect: &str) -> Result<Tree, Failure> {
+    pub fn read_znode_tree(&self, connect: &str) -> Result<Tree, Failure> {
         let listed = self.run_shell(connect, "ls -R /\n")?;
         let paths: Vec<&str> = listed
             .lines()
@@ -34,13 +33,13 @@ impl Java {
         for path in &paths {
             let _ = writeln!(commands, "get -s {path}");
         }
-        let shown = parse(&self.run_shell(connect, &commands)?)?;
-        if shown.len() != paths.len() {
-            let (listed, shown) = (paths.len(), shown.len());
-            return Err(format!("{listed} znodes are listed and {shown} shown"));
+        let znodes = parse(&self.run_shell(connect, &commands)?)?;
+        if znodes.len() != paths.len() {
+            let (listed, znodes) = (paths.len(), znodes.len());
+            return Err(format!("{listed} znodes are listed and {znodes} shown"));
         }
         let paths = paths.into_iter().map(str::to_owned);
-        Ok(paths.zip(shown).collect())
+        Ok(paths.zip(znodes).collect())
     }
 
     /// Runs shell commands, one per line, and returns stdout.
@@ -96,7 +95,6 @@ mod tests {
     use super::*;
 
     #[test]
-    // RENAME local shown znode
     fn shell_output_is_parsed_into_znodes() {
         let stat = |version: i32, owner: &str| {
             format!(
@@ -113,16 +111,14 @@ mod tests {
             stat(3, "0x12")
         );
         let parsed = parse(&printed).expect("two znodes");
-        let shown = |data: Option<&str>, version, is_ephemeral| ZnodeInfo {
+        let znode = |data: Option<&str>, version, is_ephemeral| ZnodeInfo {
             data: data.map(str::to_owned),
             version,
             is_ephemeral,
         };
         assert_eq!(
             parsed,
-            [shown(None, 0, false), shown(Some("{\"a\":1}"), 3, true)]
+            [znode(None, 0, false), znode(Some("{\"a\":1}"), 3, true)]
         );
     }
 }
-// RENAME all shown znodes
-// RENAME all found line

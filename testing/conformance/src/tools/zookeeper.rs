@@ -5,7 +5,7 @@ use std::net::{IpAddr, Ipv4Addr, TcpListener, TcpStream};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use super::maven::jars;
+use super::maven::download_jars;
 use super::{Missing, require};
 use crate::harness::process::{BackgroundProcess, Run};
 
@@ -53,7 +53,7 @@ pub struct ZookeeperServers {
 /// Locates or downloads ZooKeeper's jars. Requires Java and Maven.
 pub fn zookeeper() -> Result<Zookeeper, Missing> {
     require("java")?;
-    let folder = jars(
+    let dir = download_jars(
         &format!("zookeeper-{ZOOKEEPER_VERSION}"),
         "ZooKeeper's jars",
         &[
@@ -64,7 +64,7 @@ pub fn zookeeper() -> Result<Zookeeper, Missing> {
         ],
         &[("classes/logback.xml", LOGGING)],
     )?;
-    Ok(Zookeeper { dir: folder })
+    Ok(Zookeeper { dir })
 }
 
 impl Zookeeper {
@@ -81,8 +81,8 @@ impl Zookeeper {
         let run = self.run("org.apache.zookeeper.ZooKeeperMain", &[]);
         let output = run.args(["-server", server]).args(command).output();
         output
-            .map(|output| output.all())
-            .map_err(|why| why.to_string())
+            .map(|output| output.combined_text())
+            .map_err(|reason| reason.to_string())
     }
 
     /// Starts an ensemble of `servers` servers in the directory `at`.
@@ -105,19 +105,19 @@ impl Zookeeper {
         let members: String = peers
             .chunks(2)
             .enumerate()
-            .map(|(place, pair)| {
-                format!("server.{}=127.0.0.1:{}:{}\n", place + 1, pair[0], pair[1])
+            .map(|(index, pair)| {
+                format!("server.{}=127.0.0.1:{}:{}\n", index + 1, pair[0], pair[1])
             })
             .collect();
-        let mut folders = Vec::new();
-        for (place, (port, secure)) in clients.iter().zip(encrypted).enumerate() {
-            let folder = at.join(format!("zookeeper-{}", place + 1));
-            let data = folder.join("data");
+        let mut dirs = Vec::new();
+        for (index, (port, secure)) in clients.iter().zip(encrypted).enumerate() {
+            let dir = at.join(format!("zookeeper-{}", index + 1));
+            let data = dir.join("data");
             let write = |path: PathBuf, text: String| {
                 std::fs::write(path, text).map_err(|error| error.to_string())
             };
             std::fs::create_dir_all(&data).map_err(|error| error.to_string())?;
-            write(data.join("myid"), (place + 1).to_string())?;
+            write(data.join("myid"), (index + 1).to_string())?;
             let members = if servers > 1 { members.as_str() } else { "" };
             let tls = match options.tls {
                 true => tls_settings(address, *secure),
@@ -141,17 +141,17 @@ impl Zookeeper {
                 data.display(),
                 options.settings.join("\n")
             );
-            write(folder.join("zoo.cfg"), settings)?;
-            folders.push(folder);
+            write(dir.join("zoo.cfg"), settings)?;
+            dirs.push(dir);
         }
         let mut started = ZookeeperServers {
             tool: self.clone(),
             options: options.clone(),
             address,
-            running: folders.iter().map(|_| None).collect(),
+            running: dirs.iter().map(|_| None).collect(),
             ports: clients.to_vec(),
             tls_ports: encrypted.to_vec(),
-            dirs: folders,
+            dirs,
         };
         for server in 0..servers {
             started.start(server)?;
@@ -187,13 +187,13 @@ fn tls_settings(address: IpAddr, port: u16) -> String {
 impl ZookeeperServers {
     /// Starts a server that is not running.
     pub fn start(&mut self, server: usize) -> Result<(), String> {
-        let folder = &self.dirs[server];
+        let dir = &self.dirs[server];
         let class = "org.apache.zookeeper.server.quorum.QuorumPeerMain";
         let run = self.tool.run(class, &self.options.jvm_options);
-        let run = run.args([folder.join("zoo.cfg")]);
+        let run = run.args([dir.join("zoo.cfg")]);
         let running = run
-            .start(&folder.join("log"))
-            .map_err(|why| why.to_string())?;
+            .start(&dir.join("log"))
+            .map_err(|reason| reason.to_string())?;
         self.running[server] = Some(running);
         Ok(())
     }
@@ -241,8 +241,8 @@ impl ZookeeperServers {
     #[must_use]
     pub fn leader(&self) -> Option<usize> {
         let leads = |port: &u16| {
-            let said = self.four_letter_command(*port, "srvr").unwrap_or_default();
-            said.contains("Mode: leader") || said.contains("Mode: standalone")
+            let response = self.four_letter_command(*port, "srvr").unwrap_or_default();
+            response.contains("Mode: leader") || response.contains("Mode: standalone")
         };
         self.ports.iter().position(leads)
     }
@@ -250,11 +250,11 @@ impl ZookeeperServers {
     /// Returns whether every server has joined the ensemble.
     #[must_use]
     pub fn all_have_joined(&self) -> bool {
-        let belongs = |port: &u16| {
+        let has_joined = |port: &u16| {
             self.four_letter_command(*port, "srvr")
-                .is_ok_and(|said| said.contains("Mode: "))
+                .is_ok_and(|response| response.contains("Mode: "))
         };
-        self.ports.iter().all(belongs)
+        self.ports.iter().all(has_joined)
     }
 
     /// Sends a four-letter command and returns the response.
@@ -262,9 +262,9 @@ impl ZookeeperServers {
         let mut stream = TcpStream::connect((self.address, port))?;
         stream.set_read_timeout(Some(Duration::from_secs(1)))?;
         stream.write_all(word.as_bytes())?;
-        let mut said = String::new();
-        stream.read_to_string(&mut said)?;
-        Ok(said)
+        let mut response = String::new();
+        stream.read_to_string(&mut response)?;
+        Ok(response)
     }
 
     /// Runs one shell command and returns its output.
@@ -274,14 +274,7 @@ impl ZookeeperServers {
 
     /// Returns a server's process ID, or `None` if it is not running.
     #[must_use]
-    // RENAME id process_id
-    pub fn id(&self, server: usize) -> Option<u32> {
+    pub fn process_id(&self, server: usize) -> Option<u32> {
         self.running[server].as_ref().map(BackgroundProcess::id)
     }
 }
-// RENAME all place index
-// RENAME all said response
-// RENAME all folders dirs
-// RENAME all belongs has_joined
-// RENAME all why reason
-// RENAME all folder dir

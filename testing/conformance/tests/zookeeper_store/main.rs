@@ -54,11 +54,11 @@ impl Notifier {
         self.condvar.notify_all();
     }
 
-    fn wait(&self, most: Duration) {
-        let rings = self.notifications.lock().expect("lock is not poisoned");
+    fn wait(&self, timeout: Duration) {
+        let notifications = self.notifications.lock().expect("lock is not poisoned");
         drop(
             self.condvar
-                .wait_timeout(rings, most)
+                .wait_timeout(notifications, timeout)
                 .expect("lock is not poisoned"),
         );
     }
@@ -80,14 +80,14 @@ impl Instance {
         let mut guard = self.store.lock().expect("lock is not poisoned");
         let (store, reported) = &mut *guard;
         let result = call(store, &mut effects);
-        let news = !effects.events.is_empty();
+        let has_events = !effects.events.is_empty();
         reported.append(&mut effects.events);
         out.append(&mut effects.outputs);
         let due = store.next_deadline();
         if due != Instant::NEVER {
             out.push(Output::WakeAt(due));
         }
-        if news {
+        if has_events {
             self.notifier.notify();
         }
         result
@@ -123,13 +123,12 @@ impl Node for Instance {
 
 /// A plain ZooKeeper client that the test uses to inspect and change znodes.
 #[derive(Default)]
-// RENAME Operator PlainClient
-struct Operator {
+struct PlainClient {
     events: Mutex<Vec<ZookeeperEvent>>,
     notifier: Arc<Notifier>,
 }
 
-impl Node for Operator {
+impl Node for PlainClient {
     fn handle(
         &self,
         _: Now,
@@ -158,7 +157,7 @@ impl Node for Operator {
     fn tick(&self, _: Now, _: &mut Vec<Output>) {}
 }
 
-impl Operator {
+impl PlainClient {
     fn events(&self) -> MutexGuard<'_, Vec<ZookeeperEvent>> {
         self.events.lock().expect("lock is not poisoned")
     }
@@ -195,7 +194,7 @@ struct RealCluster {
     driver: Driver,
     instances: Vec<Arc<Instance>>,
     reported: Vec<Vec<StoreEvent>>,
-    operator: Arc<Operator>,
+    operator: Arc<PlainClient>,
     last_operation_id: u64,
     chroot: String,
     notifier: Arc<Notifier>,
@@ -204,8 +203,7 @@ struct RealCluster {
     random: Random,
 }
 
-// RENAME hosted hosted_node_spec
-fn hosted(node: Arc<dyn Node>) -> HostedNodeSpec {
+fn hosted_node_spec(node: Arc<dyn Node>) -> HostedNodeSpec {
     HostedNodeSpec {
         name: "instance",
         node,
@@ -223,7 +221,7 @@ fn start(nodes: Vec<HostedNodeSpec>) -> Driver {
 
 impl RealCluster {
     fn new(count: usize, servers: ZookeeperServers, chroot: &str) -> Self {
-        let bell = Arc::new(Notifier::default());
+        let notifier = Arc::new(Notifier::default());
         let instance = |instance: usize| {
             let settings = ZookeeperSettings {
                 node: node(instance),
@@ -239,19 +237,19 @@ impl RealCluster {
             };
             Arc::new(Instance {
                 store: Mutex::new((Zookeeper::new(settings), Vec::new())),
-                notifier: bell.clone(),
+                notifier: notifier.clone(),
             })
         };
         let instances: Vec<_> = (0..count).map(instance).collect();
-        let operator = Arc::new(Operator {
-            notifier: bell.clone(),
-            ..Operator::default()
+        let operator = Arc::new(PlainClient {
+            notifier: notifier.clone(),
+            ..PlainClient::default()
         });
         let mut nodes: Vec<_> = instances
             .iter()
-            .map(|instance| hosted(instance.clone()))
+            .map(|instance| hosted_node_spec(instance.clone()))
             .collect();
-        nodes.push(hosted(operator.clone()));
+        nodes.push(hosted_node_spec(operator.clone()));
         let driver = start(nodes);
         let open = ZookeeperRequest::Open(SessionNumber(1), ensemble_settings(&servers));
         driver.execute(count, vec![Output::Zookeeper(open)]);
@@ -263,7 +261,7 @@ impl RealCluster {
             operator,
             last_operation_id: 0,
             chroot: chroot.to_owned(),
-            notifier: bell,
+            notifier,
             kills_servers: false,
             servers,
             random: Random::new(1),
@@ -299,12 +297,11 @@ impl RealCluster {
         drop(self.operator.await_response(self.last_operation_id));
     }
 
-    // RENAME local news new_events
     fn take_reported(&mut self) {
         for (instance, reported) in self.instances.iter().zip(&mut self.reported) {
             let guard = instance.store.lock().expect("lock is not poisoned");
-            let news = guard.1.get(reported.len()..).unwrap_or_default();
-            reported.extend_from_slice(news);
+            let new_events = guard.1.get(reported.len()..).unwrap_or_default();
+            reported.extend_from_slice(new_events);
         }
     }
 }
@@ -374,8 +371,8 @@ impl TestCluster for RealCluster {
 #[test]
 #[ignore = "needs Java"]
 fn store_contract_holds_on_real_zookeeper() {
-    let folder = tempfile::tempdir().expect("a temporary directory");
-    let servers = start_servers(folder.path());
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    let servers = start_servers(dir.path());
     let mut real = RealCluster::new(3, servers, "/one");
     check_commit_order(&mut real);
     assert!(
@@ -446,8 +443,7 @@ fn random_operation(random: &mut Random) -> Operation {
 }
 
 /// Normalizes the zxids and session IDs in a response, which differ between ensembles.
-// RENAME comparable normalize_response
-fn comparable(
+fn normalize_response(
     result: Result<OperationResponse, ZookeeperError>,
 ) -> Result<OperationResponse, ZookeeperError> {
     let plain = |stat: Stat, first: i64| Stat {
@@ -456,7 +452,7 @@ fn comparable(
         owner: i64::from(stat.owner != 0),
         ..stat
     };
-    result.map(|answer| match answer {
+    result.map(|response| match response {
         OperationResponse::Node(data, stat) => {
             OperationResponse::Node(data, plain(stat, stat.modified))
         }
@@ -473,10 +469,10 @@ fn comparable(
 #[test]
 #[ignore = "needs Java"]
 fn simulated_zookeeper_responds_like_real_one() {
-    let folder = tempfile::tempdir().expect("a temporary directory");
-    let servers = start_servers(folder.path());
-    let operator = Arc::new(Operator::default());
-    let driver = start(vec![hosted(operator.clone())]);
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    let servers = start_servers(dir.path());
+    let operator = Arc::new(PlainClient::default());
+    let driver = start(vec![hosted_node_spec(operator.clone())]);
     let settings = ensemble_settings(&servers);
     let mut model = SimZookeeper::new(SimZookeeperSettings::default());
     let client = ZookeeperClientId(1);
@@ -509,14 +505,14 @@ fn simulated_zookeeper_responds_like_real_one() {
         let request = ZookeeperRequest::Submit(OperationId(id), operation.clone());
         model.request(now, client, request.clone());
         driver.execute(0, vec![Output::Zookeeper(request)]);
-        let real = comparable(operator.await_response(id));
+        let real = normalize_response(operator.await_response(id));
         let mut modelled = None;
         while modelled.is_none() {
             now = Instant(now.0 + 1_000_000);
             for (_, event) in model.run(now) {
                 match event {
                     ZookeeperEvent::Done(done, result) if done.0 == id => {
-                        modelled = Some(comparable(result))
+                        modelled = Some(normalize_response(result))
                     }
                     ZookeeperEvent::Changed(_, path, change) => changes.push((path, change)),
                     _ => {}
@@ -526,19 +522,12 @@ fn simulated_zookeeper_responds_like_real_one() {
         assert_eq!(modelled, Some(real), "operation {id}: {operation:?}");
     }
     let reported = operator.events();
-    let really = reported.iter().filter_map(|event| match event {
+    let real_changes = reported.iter().filter_map(|event| match event {
         ZookeeperEvent::Changed(_, path, change) => Some((path.clone(), *change)),
         _ => None,
     });
-    let really: Vec<_> = really.collect();
-    let seen = really.len();
+    let real_changes: Vec<_> = real_changes.collect();
+    let seen = real_changes.len();
     assert!(seen > 40, "{seen} changes");
-    assert_eq!(changes, really, "watch events must match, in order");
+    assert_eq!(changes, real_changes, "watch events must match, in order");
 }
-// RENAME all most timeout
-// RENAME all rings notifications
-// RENAME all news has_events
-// RENAME all bell notifier
-// RENAME all really real_changes
-// RENAME all folder dir
-// RENAME all answer response

@@ -61,10 +61,9 @@ fn write_page(bytes: &mut Vec<u8>, page: usize, content: &[u8]) {
 }
 
 /// Replaces the corruption records in a byte range with those from `new`.
-// RENAME local place range
-fn replace_originals(meant: &mut OriginalBytes, place: Range<usize>, new: &OriginalBytes) {
-    meant.retain(|byte, _| !place.contains(byte));
-    meant.extend(new.range(place).map(|(byte, it)| (*byte, *it)));
+fn replace_originals(originals: &mut OriginalBytes, range: Range<usize>, new: &OriginalBytes) {
+    originals.retain(|byte, _| !range.contains(byte));
+    originals.extend(new.range(range).map(|(byte, it)| (*byte, *it)));
 }
 
 impl Content {
@@ -97,21 +96,20 @@ impl Content {
             self.current.resize(end, 0);
         }
         self.current[start..end].copy_from_slice(bytes);
-        self.touch(start.min(before), end);
+        self.mark_dirty(start.min(before), end);
         self.originals
-            .retain(|place, _| !(start..end).contains(place));
+            .retain(|index, _| !(start..end).contains(index));
         Ok(())
     }
 
     pub(crate) fn set_len(&mut self, len: usize) {
         let before = self.current.len();
         self.current.resize(len, 0);
-        self.touch(len.min(before), len.max(before));
-        self.originals.retain(|place, _| *place < len);
+        self.mark_dirty(len.min(before), len.max(before));
+        self.originals.retain(|index, _| *index < len);
     }
 
-    // RENAME touch mark_dirty
-    fn touch(&mut self, start: usize, end: usize) {
+    fn mark_dirty(&mut self, start: usize, end: usize) {
         self.version += 1;
         self.changed_from = self.changed_from.min(start);
         for page in start / PAGE..end.div_ceil(PAGE) {
@@ -123,7 +121,7 @@ impl Content {
     pub(crate) fn begin_flush(&self) -> Snapshot {
         let pages = self.dirty.iter();
         let pages =
-            pages.map(|(&place, &version)| (place, (version, page(&self.current, place).to_vec())));
+            pages.map(|(&index, &version)| (index, (version, page(&self.current, index).to_vec())));
         Snapshot {
             pages: pages.collect(),
             originals: self.originals.clone(),
@@ -138,17 +136,17 @@ impl Content {
         }
         self.durable_version = snapshot.version;
         self.durable.resize(snapshot.len, 0);
-        for (place, (version, content)) in snapshot.pages {
-            write_page(&mut self.durable, place, &content);
-            let bytes = place * PAGE..place * PAGE + content.len();
+        for (index, (version, content)) in snapshot.pages {
+            write_page(&mut self.durable, index, &content);
+            let bytes = index * PAGE..index * PAGE + content.len();
             replace_originals(&mut self.durable_originals, bytes, &snapshot.originals);
-            if self.dirty.get(&place) == Some(&version) {
-                self.dirty.remove(&place);
+            if self.dirty.get(&index) == Some(&version) {
+                self.dirty.remove(&index);
             }
         }
         self.durable.truncate(snapshot.len);
         self.durable_originals
-            .retain(|place, _| *place < snapshot.len);
+            .retain(|index, _| *index < snapshot.len);
     }
 
     /// Simulates a failed flush: the kernel marks the pages clean, but a crash can still lose them.
@@ -166,13 +164,13 @@ impl Content {
     /// Keeps the flushed data. Each unflushed page randomly gets its new content, its old content,
     /// or a mix of sectors.
     pub(crate) fn crash(&mut self, random: &mut Random) {
-        let mut left = std::mem::take(&mut self.durable);
+        let mut surviving = std::mem::take(&mut self.durable);
         let (short, long) = (
-            left.len().min(self.current.len()),
-            left.len().max(self.current.len()),
+            surviving.len().min(self.current.len()),
+            surviving.len().max(self.current.len()),
         );
-        let wanted = match random.below(4) {
-            0 => left.len(),
+        let new_len = match random.below(4) {
+            0 => surviving.len(),
             1 => self.current.len(),
             2 => {
                 (short + usize::try_from(random.below((long - short) as u64 + 1)).unwrap_or(0))
@@ -188,16 +186,16 @@ impl Content {
             .copied()
             .chain(self.lost.iter().copied())
             .collect();
-        let mut meant = std::mem::take(&mut self.durable_originals);
-        for place in uncertain {
-            let new = page(&self.current, place);
+        let mut originals = std::mem::take(&mut self.durable_originals);
+        for index in uncertain {
+            let new = page(&self.current, index);
             let mut take = |within: Range<usize>| {
-                let bytes = place * PAGE + within.start..place * PAGE + within.end;
-                if left.len() < bytes.end {
-                    left.resize(bytes.end, 0);
+                let bytes = index * PAGE + within.start..index * PAGE + within.end;
+                if surviving.len() < bytes.end {
+                    surviving.resize(bytes.end, 0);
                 }
-                left[bytes.clone()].copy_from_slice(&new[within]);
-                replace_originals(&mut meant, bytes, &self.originals);
+                surviving[bytes.clone()].copy_from_slice(&new[within]);
+                replace_originals(&mut originals, bytes, &self.originals);
             };
             match random.below(4) {
                 0 | 1 => take(0..new.len()),
@@ -211,28 +209,27 @@ impl Content {
                 _ => {}
             }
         }
-        left.resize(wanted, 0);
-        meant.retain(|place, _| *place < wanted);
+        surviving.resize(new_len, 0);
+        originals.retain(|index, _| *index < new_len);
         *self = Self {
-            current: left.clone(),
-            durable: left,
-            durable_originals: meant.clone(),
-            originals: meant,
+            current: surviving.clone(),
+            durable: surviving,
+            durable_originals: originals.clone(),
+            originals,
             ..Self::default()
         };
     }
 
     /// Returns the lowest position that may have changed since the last call, and the content
     /// without injected corruption.
-    // RENAME local meant original
     pub(crate) fn changes(&mut self) -> (usize, Cow<'_, [u8]>) {
         let from = std::mem::replace(&mut self.changed_from, usize::MAX);
         if self.originals.is_empty() {
             return (from, Cow::Borrowed(&self.current));
         }
         let mut bytes = self.current.clone();
-        for (&place, &meant) in &self.originals {
-            bytes[place] = meant;
+        for (&index, &original) in &self.originals {
+            bytes[index] = original;
         }
         (from, Cow::Owned(bytes))
     }
@@ -248,10 +245,10 @@ impl Content {
     }
 
     pub(crate) fn flip_bit(&mut self, position: u64, bit: u8) -> io::Result<()> {
-        let place = usize::try_from(position).map_err(io::Error::other)?;
-        let byte = self.current.get(place).copied();
+        let index = usize::try_from(position).map_err(io::Error::other)?;
+        let byte = self.current.get(index).copied();
         self.corrupt(
-            place,
+            index,
             &[byte.ok_or(io::ErrorKind::UnexpectedEof)? ^ (1 << (bit % 8))],
         );
         Ok(())
@@ -265,18 +262,12 @@ impl Content {
     }
 }
 
-// RENAME local place offset
-fn corrupt_bytes(there: &mut [u8], meant: &mut OriginalBytes, start: usize, bytes: &[u8]) {
-    for ((place, there), &byte) in there.iter_mut().enumerate().skip(start).zip(bytes) {
-        let written = *meant.entry(place).or_insert(*there);
+fn corrupt_bytes(target: &mut [u8], originals: &mut OriginalBytes, start: usize, bytes: &[u8]) {
+    for ((offset, target), &byte) in target.iter_mut().enumerate().skip(start).zip(bytes) {
+        let written = *originals.entry(offset).or_insert(*target);
         if written == byte {
-            meant.remove(&place);
+            originals.remove(&offset);
         }
-        *there = byte;
+        *target = byte;
     }
 }
-// RENAME all meant originals
-// RENAME all place index
-// RENAME all left surviving
-// RENAME all wanted new_len
-// RENAME all there target

@@ -63,19 +63,19 @@ impl State {
         if self.lacks_descriptors && operation == DiskOperation::Open {
             return Err(io::Error::from_raw_os_error(EMFILE));
         }
-        let place = self
+        let index = self
             .faults
             .iter()
             .position(|fault| fault.operation == operation && path.contains(&fault.path_contains));
-        let Some(place) = place else { return Ok(()) };
-        let fault = &mut self.faults[place];
+        let Some(index) = index else { return Ok(()) };
+        let fault = &mut self.faults[index];
         let error = io::Error::new(
             fault.error,
             format!("simulated failure of {operation:?} of {path}"),
         );
         fault.times -= 1;
         if fault.times == 0 {
-            self.faults.remove(place);
+            self.faults.remove(index);
         }
         Err(error)
     }
@@ -135,13 +135,13 @@ impl SimDisk {
     }
 
     /// Corrupts a file, whether flushed or not. Fails if the file or range does not exist.
-    pub fn corrupt(&self, path: &Path, damage: &DiskCorruption) -> io::Result<()> {
+    pub fn corrupt(&self, path: &Path, corruption: &DiskCorruption) -> io::Result<()> {
         let range_of =
             |range: &Range<u64>| Ok::<_, io::Error>(to_index(range.start)?..to_index(range.end)?);
         let mut state = self.state();
         let file = state.tree.file(&path_components(path))?;
         let content = &mut state.contents[file];
-        match damage {
+        match corruption {
             DiskCorruption::BitFlip { position, bit } => content.flip_bit(*position, *bit)?,
             DiskCorruption::LostWrite(range) => {
                 let range = range_of(range)?;
@@ -163,11 +163,11 @@ impl SimDisk {
     pub fn corrupted_files(&self) -> Vec<(String, u64)> {
         let state = self.state();
         let files = state.tree.walk().into_iter();
-        let damaged = files.filter_map(|(path, file)| {
-            let place = state.contents[file?].first_corruption()?;
-            Some((path, place as u64))
+        let corrupted = files.filter_map(|(path, file)| {
+            let index = state.contents[file?].first_corruption()?;
+            Some((path, index as u64))
         });
-        damaged.collect()
+        corrupted.collect()
     }
 
     /// Returns whether a failed flush has left pages that are neither durable nor dirty. Such a
@@ -211,6 +211,3 @@ impl SimDisk {
         });
     }
 }
-// RENAME all place index
-// RENAME all damage corruption
-// RENAME all damaged corrupted

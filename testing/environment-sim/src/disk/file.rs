@@ -73,21 +73,21 @@ impl SimFile {
     /// Simulates a torn write by writing a random prefix of `parts`.
     fn write_torn(&self, state: &mut State, parts: &[&[u8]], mut position: u64) {
         let all = parts.iter().map(|part| part.len() as u64).sum::<u64>();
-        let mut left = state.random.below(all + 1);
+        let mut remaining = state.random.below(all + 1);
         for part in parts {
-            let len = left.min(part.len() as u64);
-            let some = usize::try_from(len).ok().and_then(|len| part.get(..len));
-            let written = some.map(|some| state.contents[self.file].write(some, position));
+            let len = remaining.min(part.len() as u64);
+            let prefix = usize::try_from(len).ok().and_then(|len| part.get(..len));
+            let written = prefix.map(|prefix| state.contents[self.file].write(prefix, position));
             debug_assert!(matches!(written, Some(Ok(()))), "it fits in memory");
             position += len;
-            left -= len;
+            remaining -= len;
         }
         state.update_used_bytes();
     }
 
     fn check_space(state: &State, file: usize, end: u64) -> io::Result<()> {
-        let more = end.saturating_sub(state.contents[file].len());
-        if state.used + more > state.capacity {
+        let growth = end.saturating_sub(state.contents[file].len());
+        if state.used + growth > state.capacity {
             Err(io::ErrorKind::StorageFull.into())
         } else {
             Ok(())
@@ -166,6 +166,3 @@ impl File for SimFile {
         self
     }
 }
-// RENAME all left remaining
-// RENAME all some prefix
-// RENAME all more growth

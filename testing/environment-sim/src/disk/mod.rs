@@ -59,8 +59,7 @@ pub struct DiskFault {
 
 /// The synchronous operations that [`SimDisk::observe`] has seen.
 #[derive(Debug, Default)]
-// RENAME Activity DiskActivity
-pub(crate) struct Activity {
+pub(crate) struct DiskActivity {
     pub(crate) writes: usize,
     /// The paths of the flushed files and directories.
     pub(crate) flushed: Vec<String>,
@@ -77,7 +76,7 @@ pub(crate) struct State {
     /// Accumulated delay of synchronous operations that has not been charged to the process yet.
     pending_delay: Duration,
     /// `Some` during [`SimDisk::observe`].
-    activity: Option<Activity>,
+    activity: Option<DiskActivity>,
     /// Chooses where a torn write ends.
     random: Random,
     capacity: u64,
@@ -151,8 +150,7 @@ fn path_components(path: &Path) -> Vec<String> {
 /// The default capacity, 1 TiB.
 const CAPACITY: u64 = 1 << 40;
 
-// RENAME text path_to_string
-fn text(path: &Path) -> String {
+fn path_to_string(path: &Path) -> String {
     path.to_string_lossy().into_owned()
 }
 
@@ -191,8 +189,8 @@ impl SimDisk {
     }
 
     /// Runs `work`, and returns its result with the writes and flushes that it made.
-    pub(crate) fn observe<T>(&self, work: impl FnOnce() -> T) -> (T, Activity) {
-        self.state().activity = Some(Activity::default());
+    pub(crate) fn observe<T>(&self, work: impl FnOnce() -> T) -> (T, DiskActivity) {
+        self.state().activity = Some(DiskActivity::default());
         let result = work();
         (result, self.state().activity.take().unwrap_or_default())
     }
@@ -218,7 +216,7 @@ impl SimDisk {
     /// Returns the sorted paths of all files under a directory.
     #[must_use]
     pub fn files_below(&self, path: &Path) -> Vec<String> {
-        let prefix = format!("{}/", text(path));
+        let prefix = format!("{}/", path_to_string(path));
         let files = self.state().tree.walk();
         let files = files.into_iter().filter(|(_, file)| file.is_some());
         files
@@ -229,10 +227,10 @@ impl SimDisk {
 
     /// Calls `inspector` with the current content of a file. Returns `None` if the file does not
     /// exist.
-    pub fn inspect<T>(&self, path: &Path, look: impl FnOnce(&[u8]) -> T) -> Option<T> {
+    pub fn inspect<T>(&self, path: &Path, inspector: impl FnOnce(&[u8]) -> T) -> Option<T> {
         let state = self.state();
         let file = state.tree.file(&path_components(path)).ok()?;
-        Some(look(state.contents[file].current()))
+        Some(inspector(state.contents[file].current()))
     }
 
     /// Like [`SimDisk::inspect`], but also passes the lowest position that may have changed since
@@ -241,12 +239,12 @@ impl SimDisk {
     pub fn inspect_changes<T>(
         &self,
         path: &Path,
-        look: impl FnOnce(usize, &[u8]) -> T,
+        inspector: impl FnOnce(usize, &[u8]) -> T,
     ) -> Option<T> {
         let mut state = self.state();
         let file = state.tree.file(&path_components(path)).ok()?;
         let (from, bytes) = state.contents[file].changes();
-        Some(look(from, &bytes))
+        Some(inspector(from, &bytes))
     }
 
     /// Returns how many times a log segment was truncated, renamed or removed. A checker can
@@ -288,7 +286,7 @@ impl SimDisk {
 impl Disk for SimDisk {
     fn open(&self, path: &Path, mode: OpenMode) -> io::Result<Arc<dyn File>> {
         let mut state = self.state();
-        let text = text(path);
+        let text = path_to_string(path);
         state.check(DiskOperation::Open, &text)?;
         let parts = path_components(path);
         let file = match (state.tree.find(&parts), mode) {
@@ -340,7 +338,7 @@ impl Disk for SimDisk {
 
     fn rename(&self, from: &Path, to: &Path) -> io::Result<()> {
         let mut state = self.state();
-        state.check(DiskOperation::Directory, &text(from))?;
+        state.check(DiskOperation::Directory, &path_to_string(from))?;
         state.record_truncation(from);
         state
             .tree
@@ -351,7 +349,7 @@ impl Disk for SimDisk {
 
     fn remove_file(&self, path: &Path) -> io::Result<()> {
         let mut state = self.state();
-        state.check(DiskOperation::Directory, &text(path))?;
+        state.check(DiskOperation::Directory, &path_to_string(path))?;
         state.tree.file(&path_components(path))?;
         state.record_truncation(path);
         state.tree.remove(&path_components(path))?;
@@ -361,7 +359,7 @@ impl Disk for SimDisk {
 
     fn remove_dir_all(&self, path: &Path) -> io::Result<()> {
         let mut state = self.state();
-        state.check(DiskOperation::Directory, &text(path))?;
+        state.check(DiskOperation::Directory, &path_to_string(path))?;
         state.tree.remove(&path_components(path))?;
         state.update_used_bytes();
         Ok(())
@@ -373,8 +371,8 @@ impl Disk for SimDisk {
 
     fn sync_dir(&self, path: &Path) -> io::Result<()> {
         let mut state = self.state();
-        state.record_flush(&text(path));
-        state.check(DiskOperation::Directory, &text(path))?;
+        state.record_flush(&path_to_string(path));
+        state.check(DiskOperation::Directory, &path_to_string(path))?;
         state.tree.sync(&path_components(path))
     }
 
@@ -392,7 +390,7 @@ impl Disk for SimDisk {
     }
 
     fn lock(&self, path: &Path) -> io::Result<Box<dyn Send + Sync>> {
-        let text = text(path);
+        let text = path_to_string(path);
         let mut state = self.state();
         if state.locks.contains(&text) {
             return Err(io::ErrorKind::WouldBlock.into());
@@ -418,14 +416,12 @@ impl Drop for Lock {
     fn drop(&mut self) {
         let mut state = self.disk.state();
         if state.boots == self.boots
-            && let Some(place) = state.locks.iter().position(|path| *path == self.path)
+            && let Some(index) = state.locks.iter().position(|path| *path == self.path)
         {
-            state.locks.swap_remove(place);
+            state.locks.swap_remove(index);
         }
     }
 }
 
 #[cfg(test)]
 mod tests;
-// RENAME all look inspector
-// RENAME all place index

@@ -12,18 +12,27 @@ fn path(text: &str) -> &Path {
 fn process_crash_keeps_all_data_and_releases_lock() {
     let disk = SimDisk::new();
     disk.create_dir_all(path("/d")).expect("created");
-    let held = disk.lock(path("/d/.lock")).expect("free");
+    let lock = disk.lock(path("/d/.lock")).expect("free");
     assert!(disk.lock(path("/d/.lock")).is_err());
-    let boot = disk.boot_and_mount_id(path("/d")).expect("a boot and mount ID");
+    let boot = disk
+        .boot_and_mount_id(path("/d"))
+        .expect("a boot and mount ID");
     disk.open(path("/d/f"), OpenMode::Create)
         .expect("created")
         .write_all_at(&[b"abc"], 2)
         .expect("written");
     disk.crash(Crash::Process, &mut Random::new(1));
-    assert_eq!(disk.read(path("/d/f")).expect("the file exists"), b"\0\0abc");
-    assert_eq!(disk.boot_and_mount_id(path("/d")).expect("a boot and mount ID"), boot);
+    assert_eq!(
+        disk.read(path("/d/f")).expect("the file exists"),
+        b"\0\0abc"
+    );
+    assert_eq!(
+        disk.boot_and_mount_id(path("/d"))
+            .expect("a boot and mount ID"),
+        boot
+    );
     let _again = disk.lock(path("/d/.lock")).expect("free again");
-    drop(held);
+    drop(lock);
 }
 
 #[test]
@@ -68,7 +77,9 @@ fn unflushed_rename_leaves_old_or_new_content() {
     for seed in 0..50 {
         let disk = SimDisk::new();
         disk.write_atomically(path("/f"), b"old").expect("written");
-        let file = disk.open(path("/f.tmp"), OpenMode::Truncate).expect("created");
+        let file = disk
+            .open(path("/f.tmp"), OpenMode::Truncate)
+            .expect("created");
         file.write_all_at(&[b"new"], 0).expect("written");
         file.sync_data().expect("flushed");
         disk.rename(path("/f.tmp"), path("/f")).expect("renamed");
@@ -168,13 +179,17 @@ fn remount_loses_unflushed_data_and_changes_only_the_mount_id() {
     for seed in 0..20 {
         let disk = SimDisk::new();
         disk.write_atomically(path("/f"), b"old").expect("written");
-        let file = disk.open(path("/f"), OpenMode::ReadWrite).expect("the file exists");
+        let file = disk
+            .open(path("/f"), OpenMode::ReadWrite)
+            .expect("the file exists");
         file.write_all_at(&[b"new"], 3).expect("written");
         disk.remount(&mut Random::new(seed));
         let content = disk.read(path("/f")).expect("the file exists");
         assert!(content.starts_with(b"old"));
         is_any_lost |= content != b"oldnew";
-        let id = disk.boot_and_mount_id(path("/")).expect("a boot and mount ID");
+        let id = disk
+            .boot_and_mount_id(path("/"))
+            .expect("a boot and mount ID");
         assert_eq!(id, "boot-1 mount-2");
     }
     assert!(is_any_lost);
@@ -186,7 +201,8 @@ fn restore_reverts_disk_and_wipe_empties_it() {
     disk.write_atomically(path("/f"), b"old").expect("written");
     let (copy, boot) = (
         disk.copy(),
-        disk.boot_and_mount_id(path("/")).expect("a boot and mount ID"),
+        disk.boot_and_mount_id(path("/"))
+            .expect("a boot and mount ID"),
     );
     disk.write_atomically(path("/f"), b"new").expect("written");
     disk.write_atomically(path("/g"), b"more").expect("written");
@@ -194,7 +210,11 @@ fn restore_reverts_disk_and_wipe_empties_it() {
     disk.restore(&copy);
     assert_eq!(disk.read(path("/f")).expect("the file exists"), b"old");
     assert_eq!(disk.files_below(path("")), ["/f"]);
-    assert_ne!(disk.boot_and_mount_id(path("/")).expect("a boot and mount ID"), boot);
+    assert_ne!(
+        disk.boot_and_mount_id(path("/"))
+            .expect("a boot and mount ID"),
+        boot
+    );
     disk.wipe();
     assert!(disk.list(path("/")).expect("a root").is_empty());
 }
@@ -205,8 +225,8 @@ fn corruption_is_tracked_until_overwritten_or_truncated() {
     let written: Vec<u8> = (0..100).collect();
     disk.write_atomically(path("/f"), &written)
         .expect("written");
-    let damage = |damage| {
-        disk.corrupt(path("/f"), &damage)
+    let corrupt = |corrupt| {
+        disk.corrupt(path("/f"), &corrupt)
             .expect("there is such a range")
     };
     let seen = || {
@@ -214,12 +234,12 @@ fn corruption_is_tracked_until_overwritten_or_truncated() {
         seen.expect("there is such a file")
     };
     let read = || disk.read(path("/f")).expect("the file exists");
-    damage(DiskCorruption::BitFlip {
+    corrupt(DiskCorruption::BitFlip {
         position: 3,
         bit: 7,
     });
-    damage(DiskCorruption::LostWrite(10..12));
-    damage(DiskCorruption::Misdirected {
+    corrupt(DiskCorruption::LostWrite(10..12));
+    corrupt(DiskCorruption::Misdirected {
         range: 20..30,
         to: 50,
     });
@@ -233,7 +253,9 @@ fn corruption_is_tracked_until_overwritten_or_truncated() {
     // The corruption survives a machine crash.
     disk.crash(Crash::Machine, &mut Random::new(1));
     assert_eq!((seen(), read()[3]), (written.clone(), 3 | 128));
-    let file = disk.open(path("/f"), OpenMode::ReadWrite).expect("the file exists");
+    let file = disk
+        .open(path("/f"), OpenMode::ReadWrite)
+        .expect("the file exists");
     file.write_all_at(&[&written[..40]], 0).expect("written");
     assert_eq!(disk.corrupted_files(), [("/f".to_owned(), 50)]);
     file.set_len(55).expect("truncated");
@@ -250,7 +272,9 @@ fn crash_can_restore_corruption_until_overwrite_is_flushed() {
         let disk = SimDisk::new();
         disk.write_atomically(path("/f"), &written)
             .expect("written");
-        let file = disk.open(path("/f"), OpenMode::ReadWrite).expect("the file exists");
+        let file = disk
+            .open(path("/f"), OpenMode::ReadWrite)
+            .expect("the file exists");
         disk.corrupt(path("/f"), &DiskCorruption::LostWrite(1000..3000))
             .expect("damaged");
         file.write_all_at(&[b"more"], 6000).expect("written");
@@ -263,15 +287,11 @@ fn crash_can_restore_corruption_until_overwrite_is_flushed() {
         disk.crash(Crash::Machine, &mut Random::new(seed));
         let seen = disk.inspect_changes(path("/f"), |_, bytes| bytes[..6000].to_vec());
         assert_eq!(seen.as_ref(), Some(&written), "seed {seed}");
-        let is_as_read = disk.read(path("/f")).expect("the file exists")[..6000] == written;
-        assert_eq!(disk.corrupted_files().is_empty(), is_as_read, "seed {seed}");
-        is_as_read
+        let is_intact = disk.read(path("/f")).expect("the file exists")[..6000] == written;
+        assert_eq!(disk.corrupted_files().is_empty(), is_intact, "seed {seed}");
+        is_intact
     };
-    let back = (0..40).filter(|seed| !after(false, *seed)).count();
-    assert!((1..40).contains(&back), "{back}");
+    let still_corrupt = (0..40).filter(|seed| !after(false, *seed)).count();
+    assert!((1..40).contains(&still_corrupt), "{still_corrupt}");
     assert!((0..40).all(|seed| after(true, seed)));
 }
-// RENAME all held lock
-// RENAME all damage corrupt
-// RENAME all back still_corrupt
-// RENAME all is_as_read is_intact

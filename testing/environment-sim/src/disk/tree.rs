@@ -102,7 +102,9 @@ impl Tree {
         let ((from_dir, from_name), (to_dir, to_name)) = (split(from)?, split(to)?);
         let (from_dir, to_dir) = (self.dir(from_dir)?, self.dir(to_dir)?);
         match (child, self.find(to)) {
-            (Child::Dir(_), Some(Child::Dir(there))) if !self.dirs[there].names.is_empty() => {
+            (Child::Dir(_), Some(Child::Dir(existing)))
+                if !self.dirs[existing].names.is_empty() =>
+            {
                 return Err(io::ErrorKind::DirectoryNotEmpty.into());
             }
             (Child::File(_), Some(Child::Dir(_))) => return Err(io::ErrorKind::IsADirectory.into()),
@@ -155,8 +157,8 @@ impl Tree {
             if dir.history.is_empty() {
                 continue;
             }
-            let place = usize::try_from(random.below(dir.history.len() as u64 + 1)).unwrap_or(0);
-            if let Some(names) = dir.history.get(place) {
+            let index = usize::try_from(random.below(dir.history.len() as u64 + 1)).unwrap_or(0);
+            if let Some(names) = dir.history.get(index) {
                 dir.names = names.clone();
             }
             dir.history.clear();
@@ -165,19 +167,19 @@ impl Tree {
 
     /// Returns all paths in order, each with its file index unless it is a directory.
     pub(crate) fn walk(&self) -> Vec<(String, Option<usize>)> {
-        let mut found = Vec::new();
-        self.walk_dir(0, "", &mut found);
-        found
+        let mut paths = Vec::new();
+        self.walk_dir(0, "", &mut paths);
+        paths
     }
 
-    fn walk_dir(&self, dir: usize, prefix: &str, found: &mut Vec<(String, Option<usize>)>) {
+    fn walk_dir(&self, dir: usize, prefix: &str, paths: &mut Vec<(String, Option<usize>)>) {
         for (name, child) in &self.dirs[dir].names {
             let path = format!("{prefix}/{name}");
             match child {
-                Child::File(file) => found.push((path, Some(*file))),
+                Child::File(file) => paths.push((path, Some(*file))),
                 Child::Dir(dir) => {
-                    found.push((path.clone(), None));
-                    self.walk_dir(*dir, &path, found);
+                    paths.push((path.clone(), None));
+                    self.walk_dir(*dir, &path, paths);
                 }
             }
         }
@@ -191,6 +193,3 @@ impl Tree {
             .collect()
     }
 }
-// RENAME all there existing
-// RENAME all place index
-// RENAME all found paths

@@ -11,12 +11,11 @@ use types::Instant;
 
 use super::{ReadyConnection, SimEvent, Simulation};
 use crate::names::Address;
-use crate::network::Toward;
+use crate::network::Destination;
 use crate::process::{LinkId, NodeId, OutgoingConnection};
 
 /// Formats the outcome of a call for the trace.
-// RENAME summary format_outcome
-fn summary(outcome: &Result<Response, CallError>) -> String {
+fn format_outcome(outcome: &Result<Response, CallError>) -> String {
     match outcome {
         Ok(response) => {
             let digest = crate::trace::digest(0, &response.frame);
@@ -28,8 +27,7 @@ fn summary(outcome: &Result<Response, CallError>) -> String {
 
 /// Takes the next chunk of pending data, so the caller must repeat it until the writer is empty.
 /// Returns `None` if a file range cannot be read.
-// RENAME drain take_next_chunk
-pub(super) fn drain(writer: &FrameWriter, mut advance: impl FnMut(u64)) -> Option<Bytes> {
+pub(super) fn take_next_chunk(writer: &FrameWriter, mut advance: impl FnMut(u64)) -> Option<Bytes> {
     let mut all = Vec::new();
     let mut slices = [IoSlice::new(&[]); 64];
     match writer.front(&mut slices) {
@@ -47,7 +45,7 @@ pub(super) fn drain(writer: &FrameWriter, mut advance: impl FnMut(u64)) -> Optio
 
 impl Simulation {
     pub(super) fn call(&mut self, id: NodeId, call: Call) {
-        let (now, limits) = (self.instant_of(id.process), self.peer_limits.clone());
+        let (now, limits) = (self.local_instant(id.process), self.peer_limits.clone());
         let Some(running) = self.node(id) else { return };
         let key = PeerKey::of(&call);
         let versions = running.versions.clone();
@@ -80,7 +78,7 @@ impl Simulation {
         }
         for (key, link) in closed {
             if let Some(link) = link {
-                self.send(link, Toward::Server, None);
+                self.send(link, Destination::Server, None);
             }
             self.ready_connections
                 .push_back(ReadyConnection::Peer(id, key));
@@ -92,7 +90,7 @@ impl Simulation {
     }
 
     pub(super) fn poll_peer(&mut self, id: NodeId, key: &PeerKey) {
-        let (at, now) = (self.now, self.instant_of(id.process));
+        let (at, now) = (self.now, self.local_instant(id.process));
         let Some(peer) = self.peer(id, key) else {
             return;
         };
@@ -117,7 +115,7 @@ impl Simulation {
                 PeerAction::Close => {
                     peer.dial += 1;
                     if let Some(link) = peer.link.take() {
-                        self.send(link, Toward::Server, None);
+                        self.send(link, Destination::Server, None);
                     }
                 }
             }
@@ -126,7 +124,7 @@ impl Simulation {
             .peer(id, key)
             .and_then(|peer| peer.machine.next_outcome())
         {
-            let line = summary(&outcome);
+            let line = format_outcome(&outcome);
             let name = self.name(id);
             self.trace
                 .line(at, &format_args!("{name} call {} {line}", call.0));
@@ -153,7 +151,7 @@ impl Simulation {
     }
 
     fn send_from_peer(&mut self, id: NodeId, key: &PeerKey) {
-        let now = self.instant_of(id.process);
+        let now = self.local_instant(id.process);
         let mut all = Vec::new();
         let Some(peer) = self.peer(id, key) else {
             return;
@@ -161,19 +159,18 @@ impl Simulation {
         let Some(link) = peer.link else { return };
         while !peer.machine.writer().is_empty() {
             let mut sent = 0;
-            let Some(bytes) = drain(peer.machine.writer(), |bytes| sent = bytes) else {
+            let Some(bytes) = take_next_chunk(peer.machine.writer(), |bytes| sent = bytes) else {
                 break;
             };
             peer.machine.on_written(now, sent);
             all.extend_from_slice(&bytes);
         }
         if !all.is_empty() {
-            self.send(link, Toward::Server, Some(all.into()));
+            self.send(link, Destination::Server, Some(all.into()));
         }
     }
 
-    // RENAME prefetch prefetch_address
-    pub(super) fn prefetch(&mut self, id: NodeId, host: &str) {
+    pub(super) fn prefetch_address(&mut self, id: NodeId, host: &str) {
         self.names.resolve(self.now, id, host);
     }
 
@@ -190,12 +187,12 @@ impl Simulation {
         };
         peer.dial += 1;
         peer.address = address;
-        let happening = match address {
+        let event = match address {
             Address::Missing => SimEvent::DialEnded(id, key.clone(), peer.dial, None),
             Address::Current | Address::Cached => SimEvent::DialArrived(id, key.clone(), peer.dial),
         };
         let at = resolved_at + self.settings.network.delay(&mut self.random);
-        self.schedule(at, happening);
+        self.schedule(at, event);
     }
 
     /// Handles a connection attempt at its destination. It is accepted, refused, or dropped because
@@ -204,20 +201,20 @@ impl Simulation {
         if self.peer(id, &key).is_none_or(|peer| peer.dial != dial) {
             return;
         }
-        let there = self.listener_of(&key);
-        let host = there
-            .map(|there| there.process)
+        let server = self.listener_of(&key);
+        let host = server
+            .map(|server| server.process)
             .or_else(|| self.machine_of(&key));
         if let Some(host) = host {
-            let is_cut = [Toward::Server, Toward::Client]
+            let is_partitioned = [Destination::Server, Destination::Client]
                 .map(|toward| self.route_faults.is_blocked(id.process, host, toward));
-            let is_cut = is_cut.contains(&true);
-            if is_cut || !self.process(host).machine_is_up {
+            let is_partitioned = is_partitioned.contains(&true);
+            if is_partitioned || !self.process(host).machine_is_up {
                 return self.retry_dial(id, key, dial);
             }
         }
         let network = &self.settings.network;
-        let is_local = there.is_some_and(|there| there.process == id.process);
+        let is_local = server.is_some_and(|server| server.process == id.process);
         if !is_local && self.random.chance(network.hang_per_million) {
             let name = self.name(id);
             self.trace
@@ -225,10 +222,10 @@ impl Simulation {
             return self.retry_dial(id, key, dial);
         }
         let is_refused = !is_local && self.random.chance(network.refuse_per_million);
-        let there = there.filter(|_| !is_refused);
-        let link = there.map(|there| self.accept(id, key.clone(), there));
-        let (name, there) = (self.name(id), &key.endpoint);
-        let line = format_args!("{name} dials {}:{}: {link:?}", there.host, there.port);
+        let server = server.filter(|_| !is_refused);
+        let link = server.map(|server| self.accept(id, key.clone(), server));
+        let (name, server) = (self.name(id), &key.endpoint);
+        let line = format_args!("{name} dials {}:{}: {link:?}", server.host, server.port);
         self.trace.line(self.now, &line);
         let at = self.now + self.settings.network.delay(&mut self.random);
         self.schedule(at, SimEvent::DialEnded(id, key, dial, link));
@@ -258,11 +255,11 @@ impl Simulation {
 
     /// Returns the machine of a peer's host. A machine's host name is the name of its process.
     fn machine_of(&self, key: &PeerKey) -> Option<crate::ProcessId> {
-        let place = self
+        let index = self
             .processes
             .iter()
             .position(|process| process.name == key.endpoint.host)?;
-        Some(crate::ProcessId(place))
+        Some(crate::ProcessId(index))
     }
 
     pub(super) fn on_dial_ended(
@@ -272,7 +269,7 @@ impl Simulation {
         dial: u64,
         link: Option<LinkId>,
     ) {
-        let now = self.instant_of(id.process);
+        let now = self.local_instant(id.process);
         let alive = link.filter(|link| self.links.contains_key(link));
         let login = alive
             .filter(|link| !self.is_local(*link))
@@ -295,7 +292,7 @@ impl Simulation {
             }
             None => {
                 if let Some(link) = alive {
-                    self.send(link, Toward::Server, None);
+                    self.send(link, Destination::Server, None);
                 }
             }
         }
@@ -308,21 +305,21 @@ impl Simulation {
 
     /// Starts a SASL exchange, or returns `None` if the process has no credentials.
     fn sasl_client(&mut self, id: NodeId, key: &PeerKey) -> Option<SaslClient> {
-        let logins = self.process(id.process).credentials.clone();
-        if logins == NodeCredentials::default() {
+        let credentials = self.process(id.process).credentials.clone();
+        if credentials == NodeCredentials::default() {
             return None;
         }
         let mut random = [0; 18];
         for byte in &mut random {
             *byte = self.random.next_u64().to_le_bytes()[0];
         }
-        logins.sasl_client(key.role, &random)
+        credentials.sasl_client(key.role, &random)
     }
 
     /// Sets the credentials with which a process authenticates to others.
-    pub fn set_credentials(&mut self, process: crate::ProcessId, logins: NodeCredentials) {
+    pub fn set_credentials(&mut self, process: crate::ProcessId, credentials: NodeCredentials) {
         if let Some(process) = self.processes.get_mut(process.0) {
-            process.credentials = logins;
+            process.credentials = credentials;
         }
     }
 
@@ -334,7 +331,7 @@ impl Simulation {
         key: &PeerKey,
         bytes: Option<&[u8]>,
     ) {
-        let now = self.instant_of(client.process);
+        let now = self.local_instant(client.process);
         let Some(peer) = self
             .peer(client, key)
             .filter(|peer| peer.link == Some(link))
@@ -352,8 +349,3 @@ impl Simulation {
             .push_back(ReadyConnection::Peer(client, key.clone()));
     }
 }
-// RENAME all happening event
-// RENAME all there server
-// RENAME all is_cut is_partitioned
-// RENAME all place index
-// RENAME all logins credentials

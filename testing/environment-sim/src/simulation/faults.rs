@@ -33,10 +33,10 @@ impl Simulation {
         let now = self.now;
         let process = self.process_mut(id);
         process.busy_until = now;
-        let waits = !process.queued_events.is_empty();
+        let has_queued_events = !process.queued_events.is_empty();
         self.trace
             .line(now, &format_args!("{} goes on", self.processes[id.0].name));
-        if waits {
+        if has_queued_events {
             self.schedule(now, super::SimEvent::Resume(id));
         }
     }
@@ -202,13 +202,13 @@ impl Simulation {
         &mut self,
         id: ProcessId,
         path: &Path,
-        damage: &DiskCorruption,
+        corruption: &DiskCorruption,
     ) -> std::io::Result<()> {
         self.trace.line(
             self.now,
-            &format_args!("disk of {id}: {} has {damage:?}", path.display()),
+            &format_args!("disk of {id}: {} has {corruption:?}", path.display()),
         );
-        self.process(id).disk.corrupt(path, damage)
+        self.process(id).disk.corrupt(path, corruption)
     }
 
     /// Restores a backup of a process's disk. Panics if the process is running.
@@ -252,5 +252,3 @@ impl Simulation {
         environment::Disk::remove_file(&self.process(id).disk, path)
     }
 }
-// RENAME all damage corruption
-// RENAME all waits has_queued_events

@@ -32,9 +32,9 @@ impl DiskWork {
 
     fn run(self) -> io::Result<()> {
         match self {
-            Self::Flush(files) => files.into_iter().try_for_each(|(file, begun)| {
-                match (file.as_any().downcast_ref::<SimFile>(), begun) {
-                    (Some(file), Some(begun)) => file.end_flush(begun),
+            Self::Flush(files) => files.into_iter().try_for_each(|(file, pending)| {
+                match (file.as_any().downcast_ref::<SimFile>(), pending) {
+                    (Some(file), Some(pending)) => file.end_flush(pending),
                     _ => file.sync_data(),
                 }
             }),
@@ -53,12 +53,12 @@ impl Simulation {
         let flushing = files
             .into_iter()
             .map(|file| {
-                let begun = file.as_any().downcast_ref().map(SimFile::begin_flush);
-                (file, begun)
+                let pending = file.as_any().downcast_ref().map(SimFile::begin_flush);
+                (file, pending)
             })
             .collect();
         let work = DiskWork::Flush(flushing);
-        if self.takes_time(id, operations) {
+        if self.has_disk_latency(id, operations) {
             self.wait_for_disk(id, operations, None, SimEvent::DiskWorkDone(id, job, work));
         } else {
             self.begin_disk_work(id, job, work);
@@ -74,12 +74,12 @@ impl Simulation {
     }
 
     pub(super) fn begin_disk_work(&mut self, id: NodeId, job: JobId, work: DiskWork) {
-        let (least, most) = self.settings.flush;
-        let slower = match work.thread() {
+        let (min, max) = self.settings.flush;
+        let extra_delay = match work.thread() {
             Thread::Offload => Duration::ZERO,
             _ => self.process(id.process).disk.delay().flush,
         };
-        let at = self.now + slower + self.random.between(least, most);
+        let at = self.now + extra_delay + self.random.between(min, max);
         self.schedule(at, SimEvent::DiskWorkDone(id, job, work));
     }
 
@@ -96,15 +96,15 @@ impl Simulation {
         }
         let (result, activity) = self.process(id.process).disk.observe(|| work.run());
         let name = self.name(id);
-        let went = if result.is_ok() { "" } else { ", in vain" };
+        let suffix = if result.is_ok() { "" } else { ", in vain" };
         self.trace
-            .line(self.now, &format_args!("{name} flushed {}{went}", job.0));
+            .line(self.now, &format_args!("{name} flushed {}{suffix}", job.0));
         let (event, operations) = (
             Event::JobCompleted(job, result),
             OperationCounts::of(&activity),
         );
         // A flush has already waited for the disk latency, before it took effect.
-        if thread != Thread::Flush && self.takes_time(id, operations) {
+        if thread != Thread::Flush && self.has_disk_latency(id, operations) {
             let completion = SimEvent::Deliver(id, thread, Trigger::Completion, event);
             let blocks = (thread == Thread::Job).then_some(thread);
             self.wait_for_disk(id, operations, blocks, completion);
@@ -113,8 +113,3 @@ impl Simulation {
         }
     }
 }
-// RENAME all begun pending
-// RENAME all least min
-// RENAME all most max
-// RENAME all slower extra_delay
-// RENAME all went suffix

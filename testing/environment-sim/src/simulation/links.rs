@@ -8,9 +8,9 @@ use peers::PeerKey;
 use server::Connection;
 use types::Instant;
 
-use super::calls::drain;
+use super::calls::take_next_chunk;
 use super::{ReadyConnection, SimEvent, Simulation};
-use crate::network::{Direction, Packet, Toward, route};
+use crate::network::{Destination, Direction, Packet, route};
 use crate::process::{Link, LinkId, NodeId};
 use crate::{Crash, ProcessId};
 
@@ -18,14 +18,14 @@ use crate::{Crash, ProcessId};
 const PACKET_BYTES: usize = 4 << 10;
 
 impl Link {
-    fn direction(&mut self, toward: Toward) -> &mut Direction {
+    fn direction(&mut self, toward: Destination) -> &mut Direction {
         match toward {
-            Toward::Server => &mut self.to_server,
-            Toward::Client => &mut self.to_client,
+            Destination::Server => &mut self.to_server,
+            Destination::Client => &mut self.to_client,
         }
     }
 
-    fn route(&self, toward: Toward) -> (ProcessId, ProcessId) {
+    fn route(&self, toward: Destination) -> (ProcessId, ProcessId) {
         route(self.client.process, self.server.process, toward)
     }
 }
@@ -55,7 +55,7 @@ impl Simulation {
             )
         };
         let limits = self.connection_limits.clone();
-        let now = process.clock.local(self.now);
+        let now = process.clock.to_local_time(self.now);
         let machine = Connection::new(info, limits, process.budget.clone(), now);
         let link = Link {
             client,
@@ -74,7 +74,7 @@ impl Simulation {
     }
 
     /// Sends bytes, or closes the connection if `bytes` is `None`.
-    pub(super) fn send(&mut self, id: LinkId, toward: Toward, bytes: Option<Bytes>) {
+    pub(super) fn send(&mut self, id: LinkId, toward: Destination, bytes: Option<Bytes>) {
         let now = self.now;
         let Some(link) = self.links.get_mut(&id) else {
             return;
@@ -85,7 +85,7 @@ impl Simulation {
             self.trace.line(now, &format_args!("link {id} breaks"));
             match self.random.below(2) {
                 0 => self.break_link(id),
-                _ if toward == Toward::Server => self.break_for_client(id, bytes),
+                _ if toward == Destination::Server => self.break_for_client(id, bytes),
                 _ => self.break_for_server(id),
             }
             return;
@@ -98,8 +98,8 @@ impl Simulation {
         if stalls && !direction.is_silent {
             direction.is_silent = true;
             let way = match toward {
-                Toward::Server => "to",
-                Toward::Client => "from",
+                Destination::Server => "to",
+                Destination::Client => "from",
             };
             self.trace.line(
                 now,
@@ -109,7 +109,7 @@ impl Simulation {
         if direction.is_silent {
             return;
         }
-        let parcels = match bytes {
+        let packets = match bytes {
             Some(bytes) => network
                 .split(bytes, &mut self.random)
                 .into_iter()
@@ -117,27 +117,25 @@ impl Simulation {
                 .collect(),
             None => vec![Packet::End],
         };
-        for parcel in parcels {
-            self.dispatch(id, toward, parcel);
+        for packet in packets {
+            self.dispatch(id, toward, packet);
         }
     }
 
     /// Schedules the delivery of a packet, splitting it further if the bandwidth is limited.
-    // RENAME local packet chunk
-    // RENAME local parcel payload
-    pub(super) fn dispatch(&mut self, id: LinkId, toward: Toward, parcel: Packet) {
-        match (self.time_per_byte(id, toward), parcel) {
+    pub(super) fn dispatch(&mut self, id: LinkId, toward: Destination, payload: Packet) {
+        match (self.time_per_byte(id, toward), payload) {
             (Some(time_per_byte), Packet::Bytes(mut bytes)) => {
                 while !bytes.is_empty() {
-                    let packet = bytes.split_to(bytes.len().min(PACKET_BYTES));
-                    let duration = time_per_byte * u32::try_from(packet.len()).unwrap_or(u32::MAX);
+                    let chunk = bytes.split_to(bytes.len().min(PACKET_BYTES));
+                    let duration = time_per_byte * u32::try_from(chunk.len()).unwrap_or(u32::MAX);
                     if let Some(link) = self.links.get_mut(&id) {
                         link.direction(toward).occupy(self.now, duration);
                     }
-                    self.schedule_arrival(id, toward, Packet::Bytes(packet));
+                    self.schedule_arrival(id, toward, Packet::Bytes(chunk));
                 }
             }
-            (_, parcel) => self.schedule_arrival(id, toward, parcel),
+            (_, payload) => self.schedule_arrival(id, toward, payload),
         }
     }
 
@@ -145,12 +143,12 @@ impl Simulation {
     ///
     /// The bandwidth is divided equally among the connections that are busy on the route when a
     /// message is sent. The message keeps its share until it is delivered.
-    fn time_per_byte(&self, id: LinkId, toward: Toward) -> Option<Duration> {
+    fn time_per_byte(&self, id: LinkId, toward: Destination) -> Option<Duration> {
         let route = self.links.get(&id)?.route(toward);
         let bytes_per_second = self.route_faults.bandwidth(route)?;
         let is_busy = |link: &Link| {
-            (link.route(Toward::Server) == route && link.to_server.is_busy(self.now))
-                || (link.route(Toward::Client) == route && link.to_client.is_busy(self.now))
+            (link.route(Destination::Server) == route && link.to_server.is_busy(self.now))
+                || (link.route(Destination::Client) == route && link.to_client.is_busy(self.now))
         };
         let others = self
             .links
@@ -166,8 +164,8 @@ impl Simulation {
         let mut scheduled = std::mem::take(&mut self.heap).into_vec();
         for std::cmp::Reverse(next) in &mut scheduled {
             let (id, toward) = match next.event {
-                SimEvent::ToServer(id, _) => (id, Toward::Server),
-                SimEvent::ToClient(id, _) => (id, Toward::Client),
+                SimEvent::ToServer(id, _) => (id, Destination::Server),
+                SimEvent::ToClient(id, _) => (id, Destination::Client),
                 _ => continue,
             };
             if let Some(link) = self.links.get_mut(&id)
@@ -180,23 +178,23 @@ impl Simulation {
         self.heap = scheduled.into();
     }
 
-    fn schedule_arrival(&mut self, id: LinkId, toward: Toward, parcel: Packet) {
+    fn schedule_arrival(&mut self, id: LinkId, toward: Destination, packet: Packet) {
         let Some(link) = self.links.get_mut(&id) else {
             return;
         };
         let direction = link.direction(toward);
         let at = direction.arrival(self.now + self.settings.network.delay(&mut self.random));
-        let happening = match toward {
-            Toward::Server => SimEvent::ToServer(id, parcel),
-            Toward::Client => SimEvent::ToClient(id, parcel),
+        let event = match toward {
+            Destination::Server => SimEvent::ToServer(id, packet),
+            Destination::Client => SimEvent::ToClient(id, packet),
         };
-        self.schedule(at, happening);
+        self.schedule(at, event);
     }
 
     /// Breaks a connection so that the client sees it close while its request is still delivered.
     fn break_for_client(&mut self, id: LinkId, bytes: Option<Bytes>) {
-        for parcel in bytes.map(Packet::Bytes).into_iter().chain([Packet::End]) {
-            self.dispatch(id, Toward::Server, parcel);
+        for packet in bytes.map(Packet::Bytes).into_iter().chain([Packet::End]) {
+            self.dispatch(id, Destination::Server, packet);
         }
         if let Some(link) = self.links.get_mut(&id) {
             link.to_client.is_silent = true;
@@ -211,7 +209,7 @@ impl Simulation {
         if let Some(link) = self.links.get_mut(&id) {
             link.closed = true;
             let server = link.server;
-            self.dispatch(id, Toward::Client, Packet::End);
+            self.dispatch(id, Destination::Client, Packet::End);
             self.on(server, Event::Disconnected(ConnectionId(id)));
         }
     }
@@ -227,8 +225,7 @@ impl Simulation {
 
     /// Handles the crash of one end of a link. The other end is notified unless the whole machine
     /// has crashed.
-    // RENAME drop_end on_endpoint_crash
-    pub(super) fn drop_end(&mut self, id: LinkId, dead: ProcessId, crash: Crash) {
+    pub(super) fn on_endpoint_crash(&mut self, id: LinkId, dead: ProcessId, crash: Crash) {
         let Some(link) = self.links.get(&id) else {
             return;
         };
@@ -240,9 +237,9 @@ impl Simulation {
                 self.mark_closed(id);
             }
             let toward = if client == dead {
-                Toward::Server
+                Destination::Server
             } else {
-                Toward::Client
+                Destination::Client
             };
             self.send(id, toward, None);
         }
@@ -259,26 +256,26 @@ impl Simulation {
     fn hold_if_partitioned(
         &mut self,
         id: LinkId,
-        toward: Toward,
-        parcel: Packet,
+        toward: Destination,
+        packet: Packet,
     ) -> Option<Packet> {
         let link = self.links.get_mut(&id)?;
-        let is_cut = self
-            .route_faults
-            .is_blocked(link.client.process, link.server.process, toward);
+        let is_partitioned =
+            self.route_faults
+                .is_blocked(link.client.process, link.server.process, toward);
         let direction = link.direction(toward);
-        if is_cut || !direction.held.is_empty() {
-            direction.held.push_back(parcel);
+        if is_partitioned || !direction.held_packets.is_empty() {
+            direction.held_packets.push_back(packet);
             return None;
         }
-        Some(parcel)
+        Some(packet)
     }
 
     /// Sends the held packets on routes that are no longer partitioned.
     pub(super) fn release_held_packets(&mut self) {
         let ids: Vec<LinkId> = self.links.keys().copied().collect();
         for id in ids {
-            for toward in [Toward::Server, Toward::Client] {
+            for toward in [Destination::Server, Destination::Client] {
                 let Some(link) = self.links.get_mut(&id) else {
                     continue;
                 };
@@ -288,22 +285,22 @@ impl Simulation {
                 {
                     continue;
                 }
-                for parcel in std::mem::take(&mut link.direction(toward).held) {
-                    self.dispatch(id, toward, parcel);
+                for packet in std::mem::take(&mut link.direction(toward).held_packets) {
+                    self.dispatch(id, toward, packet);
                 }
             }
         }
     }
 
-    pub(super) fn on_to_server(&mut self, id: LinkId, parcel: Packet) {
-        let Some(parcel) = self.hold_if_partitioned(id, Toward::Server, parcel) else {
+    pub(super) fn on_to_server(&mut self, id: LinkId, packet: Packet) {
+        let Some(packet) = self.hold_if_partitioned(id, Destination::Server, packet) else {
             return;
         };
         let Some(link) = self.links.get_mut(&id) else {
             return;
         };
         let (server, client, key) = (link.server, link.client, link.key.clone());
-        match parcel {
+        match packet {
             _ if link.closed => {}
             Packet::Bytes(bytes) => {
                 link.unread.extend_from_slice(&bytes);
@@ -324,8 +321,8 @@ impl Simulation {
         }
     }
 
-    pub(super) fn on_to_client(&mut self, id: LinkId, parcel: Packet) {
-        let Some(parcel) = self.hold_if_partitioned(id, Toward::Client, parcel) else {
+    pub(super) fn on_to_client(&mut self, id: LinkId, packet: Packet) {
+        let Some(packet) = self.hold_if_partitioned(id, Destination::Client, packet) else {
             return;
         };
         let Some(link) = self.links.get(&id) else {
@@ -340,7 +337,7 @@ impl Simulation {
             }
             return;
         }
-        match parcel {
+        match packet {
             Packet::Bytes(bytes) => self.deliver_to_client(id, client, &key, Some(&bytes)),
             Packet::End => {
                 self.links.remove(&id);
@@ -361,7 +358,7 @@ impl Simulation {
             if link.next_poll_at <= at {
                 link.next_poll_at = Instant::NEVER;
             }
-            let now = self.instant_of(server.process);
+            let now = self.local_instant(server.process);
             let Some(link) = self.links.get_mut(&id) else {
                 return;
             };
@@ -400,7 +397,7 @@ impl Simulation {
             if let Some(reason) = link.machine.closing() {
                 self.trace
                     .line(at, &format_args!("link {id} closed: {reason}"));
-                self.send(id, Toward::Client, None);
+                self.send(id, Destination::Client, None);
                 self.on(server, Event::Disconnected(ConnectionId(id)));
                 return;
             }
@@ -434,13 +431,13 @@ impl Simulation {
         let Some(server) = self.links.get(&id).map(|link| link.server) else {
             return false;
         };
-        let now = self.instant_of(server.process);
+        let now = self.local_instant(server.process);
         let Some(link) = self.links.get_mut(&id) else {
             return false;
         };
         while !link.machine.writer().is_empty() {
             let mut sent = 0;
-            match drain(link.machine.writer(), |bytes| sent = bytes) {
+            match take_next_chunk(link.machine.writer(), |bytes| sent = bytes) {
                 Some(bytes) => {
                     link.machine.on_written(now, sent);
                     all.extend_from_slice(&bytes);
@@ -454,12 +451,8 @@ impl Simulation {
         }
         let any = !all.is_empty();
         if any {
-            self.send(id, Toward::Client, Some(all.into()));
+            self.send(id, Destination::Client, Some(all.into()));
         }
         any
     }
 }
-// RENAME all parcel packet
-// RENAME all parcels packets
-// RENAME all happening event
-// RENAME all is_cut is_partitioned

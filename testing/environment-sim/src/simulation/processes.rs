@@ -53,7 +53,7 @@ impl Simulation {
             "{id} is already running, or has no nodes"
         );
         let budget = Arc::new(Budget::new(self.settings.request_bytes_in_flight_max));
-        let firsts: Vec<_> = nodes
+        let initial_outputs: Vec<_> = nodes
             .iter_mut()
             .map(|spec| std::mem::take(&mut spec.initial_outputs))
             .collect();
@@ -71,7 +71,7 @@ impl Simulation {
                 name: format!("{name}/{}", spec.name).into(),
                 node: spec.node,
                 listeners: spec.listeners,
-                due: Instant::NEVER,
+                next_tick_at: Instant::NEVER,
                 last_tick: (Instant(0), 0),
                 peers: BTreeMap::new(),
                 versions: VersionCache::default(),
@@ -82,14 +82,14 @@ impl Simulation {
         let run = process.run;
         self.trace
             .line(now, &format_args!("{name} starts, run {run}"));
-        for (node, first) in firsts.into_iter().enumerate() {
+        for (node, outputs) in initial_outputs.into_iter().enumerate() {
             let node = NodeId {
                 process: id,
                 run,
                 node,
             };
             self.schedule(now, SimEvent::Tick(node));
-            self.execute(node, first);
+            self.execute(node, outputs);
         }
         self.poll_ready_connections();
     }
@@ -112,7 +112,7 @@ impl Simulation {
             .collect();
         for link in links {
             // The kernel closes the sockets of a dead process, but a dead machine sends nothing.
-            self.drop_end(link, id, crash);
+            self.on_endpoint_crash(link, id, crash);
         }
         self.crash_zookeeper_clients(id);
         let mut random = self.random.fork(0x000c_4a54);
@@ -149,5 +149,3 @@ impl Simulation {
             .is_none_or(|node| node.stopped)
     }
 }
-// RENAME all firsts initial_outputs
-// RENAME all first outputs

@@ -6,7 +6,7 @@ use peers::PeerKey;
 
 use super::Simulation;
 use crate::ProcessId;
-use crate::network::{Packet, Toward};
+use crate::network::{Destination, Packet};
 use crate::process::{LinkId, NodeId};
 
 /// A request that a server has received.
@@ -62,7 +62,7 @@ impl Simulation {
             let mut frame = BytesMut::with_capacity(bytes.len() + 4);
             frame.extend_from_slice(&len.to_be_bytes());
             frame.extend_from_slice(bytes);
-            self.dispatch(link, Toward::Server, Packet::Bytes(frame.freeze()));
+            self.dispatch(link, Destination::Server, Packet::Bytes(frame.freeze()));
             count += 1;
         }
         self.recent_requests = arrived;

@@ -25,8 +25,7 @@ type PendingResponses = (u64, BTreeMap<u64, (RequestId, Bytes)>);
 
 /// Appends eight bytes of each request to a file. Responds after a flush, or immediately if
 /// `flushes` is false.
-// RENAME Register NumberStore
-struct Register {
+struct NumberStore {
     disk: SimDisk,
     flushes: bool,
     state: Mutex<PendingResponses>,
@@ -42,7 +41,7 @@ fn open(disk: &SimDisk) -> Arc<dyn File> {
     file
 }
 
-impl Node for Register {
+impl Node for NumberStore {
     fn handle(
         &self,
         _: Now,
@@ -55,25 +54,25 @@ impl Node for Register {
         let end = file.len().expect("known") / 8 * 8;
         file.write_all_at(&[&request[8..16]], end).expect("written");
         // The response must start with the correlation ID.
-        let answer = request.slice(4..);
+        let response = request.slice(4..);
         if !self.flushes {
-            return Reply::Now(Frame::from(answer));
+            return Reply::Now(Frame::from(response));
         }
         let mut state = self.state.lock().expect("not poisoned");
         state.0 += 1;
-        let ticket = state.0;
-        state.1.insert(ticket, (id, answer));
-        out.push(Output::Flush(JobId(ticket), vec![file]));
+        let job = state.0;
+        state.1.insert(job, (id, response));
+        out.push(Output::Flush(JobId(job), vec![file]));
         Reply::Later
     }
 
     fn on(&self, _: Now, event: Event, out: &mut Vec<Output>) {
         match event {
-            Event::JobCompleted(ticket, Ok(())) => {
-                if let Some((id, answer)) =
-                    self.state.lock().expect("not poisoned").1.remove(&ticket.0)
+            Event::JobCompleted(job, Ok(())) => {
+                if let Some((id, response)) =
+                    self.state.lock().expect("not poisoned").1.remove(&job.0)
                 {
-                    out.push(Output::Reply(id, Reply::Now(Frame::from(answer))));
+                    out.push(Output::Reply(id, Reply::Now(Frame::from(response))));
                 }
             }
             Event::JobCompleted(_, Err(error)) => out.push(Output::Exit(error.to_string())),
@@ -99,9 +98,9 @@ struct Client {
 
 impl Client {
     fn write(&self, now: Now, out: &mut Vec<Output>) {
-        let mut written = self.written.lock().expect("not poisoned");
-        written.next += 1;
-        let number = written.next;
+        let mut stats = self.written.lock().expect("not poisoned");
+        stats.next += 1;
+        let number = stats.next;
         let mut request = vec![0; 4];
         request.extend(u32::try_from(number).expect("small").to_be_bytes());
         request.extend(number.to_be_bytes());
@@ -134,15 +133,15 @@ impl Node for Client {
 
     fn on(&self, now: Now, event: Event, out: &mut Vec<Output>) {
         if let Event::CallCompleted(id, outcome) = event {
-            let mut written = self.written.lock().expect("not poisoned");
+            let mut stats = self.written.lock().expect("not poisoned");
             match outcome {
-                Ok(answer) => {
-                    assert_eq!(answer.frame[4..], id.0.to_be_bytes());
-                    written.acknowledged.insert(id.0);
+                Ok(response) => {
+                    assert_eq!(response.frame[4..], id.0.to_be_bytes());
+                    stats.acknowledged.insert(id.0);
                 }
-                Err(error) => *written.errors.entry(format!("{error:?}")).or_default() += 1,
+                Err(error) => *stats.errors.entry(format!("{error:?}")).or_default() += 1,
             }
-            drop(written);
+            drop(stats);
             out.push(Output::WakeAt(now.instant + Duration::from_millis(3)));
         }
     }
@@ -159,7 +158,7 @@ struct History {
 }
 
 fn start_register(simulation: &mut Simulation, register: ProcessId, flushes: bool) {
-    let node = Register {
+    let node = NumberStore {
         disk: simulation.environment(register).disk,
         flushes,
         state: Mutex::default(),
@@ -185,8 +184,7 @@ fn start_register(simulation: &mut Simulation, register: ProcessId, flushes: boo
     );
 }
 
-// RENAME history run_history
-fn history(seed: u64, flushes: bool, crash: Crash) -> History {
+fn run_history(seed: u64, flushes: bool, crash: Crash) -> History {
     let network = NetworkSettings {
         slow_per_million: 10_000,
         break_per_million: 5_000,
@@ -201,10 +199,10 @@ fn history(seed: u64, flushes: bool, crash: Crash) -> History {
     });
     let register = simulation.add_process("register");
     let client = simulation.add_process("client");
-    let written = Arc::new(Mutex::new(ClientStats::default()));
+    let stats = Arc::new(Mutex::new(ClientStats::default()));
     start_register(&mut simulation, register, flushes);
     let node = Client {
-        written: written.clone(),
+        written: stats.clone(),
     };
     simulation.start(
         client,
@@ -233,13 +231,12 @@ fn history(seed: u64, flushes: bool, crash: Crash) -> History {
     History {
         simulation,
         register,
-        written,
+        written: stats,
     }
 }
 
 impl History {
-    // RENAME lost lost_writes
-    fn lost(&self) -> Vec<u64> {
+    fn lost_writes(&self) -> Vec<u64> {
         let content = self
             .simulation
             .disk(self.register)
@@ -262,8 +259,8 @@ impl History {
 #[test]
 fn same_seed_produces_same_history() {
     let (first, second) = (
-        history(7, true, Crash::Machine),
-        history(7, true, Crash::Machine),
+        run_history(7, true, Crash::Machine),
+        run_history(7, true, Crash::Machine),
     );
     assert_eq!(
         first.simulation.trace().lines(),
@@ -279,7 +276,10 @@ fn same_seed_produces_same_history() {
     );
     assert_ne!(
         first.simulation.trace().digest(),
-        history(8, true, Crash::Machine).simulation.trace().digest()
+        run_history(8, true, Crash::Machine)
+            .simulation
+            .trace()
+            .digest()
     );
 }
 
@@ -287,15 +287,15 @@ fn same_seed_produces_same_history() {
 fn writes_flushed_before_ack_survive_machine_crashes() {
     let mut errors: BTreeMap<String, u32> = BTreeMap::new();
     for seed in 0..30 {
-        let history = history(seed, true, Crash::Machine);
-        assert_eq!(history.lost(), Vec::<u64>::new(), "seed {seed}");
-        let written = history.written.lock().expect("not poisoned");
+        let history = run_history(seed, true, Crash::Machine);
+        assert_eq!(history.lost_writes(), Vec::<u64>::new(), "seed {seed}");
+        let stats = history.written.lock().expect("not poisoned");
         assert!(
-            written.acknowledged.len() > 200,
+            stats.acknowledged.len() > 200,
             "{} acknowledged",
-            written.acknowledged.len()
+            stats.acknowledged.len()
         );
-        for (error, times) in &written.errors {
+        for (error, times) in &stats.errors {
             *errors.entry(error.clone()).or_default() += times;
         }
     }
@@ -308,19 +308,23 @@ fn writes_flushed_before_ack_survive_machine_crashes() {
 
 #[test]
 fn unflushed_writes_survive_process_crash_but_not_machine_crash() {
-    assert!((0..10).all(|seed| history(seed, false, Crash::Process).lost().is_empty()));
-    assert!((0..10).any(|seed| !history(seed, false, Crash::Machine).lost().is_empty()));
+    assert!((0..10).all(|seed| {
+        run_history(seed, false, Crash::Process)
+            .lost_writes()
+            .is_empty()
+    }));
+    assert!((0..10).any(|seed| {
+        !run_history(seed, false, Crash::Machine)
+            .lost_writes()
+            .is_empty()
+    }));
 }
 
 #[test]
 fn dial_to_crashed_process_on_live_machine_is_refused() {
-    let history = history(3, true, Crash::Process);
-    let written = history.written.lock().expect("not poisoned");
-    assert!(
-        written.errors.contains_key("Refused"),
-        "{:?}",
-        written.errors
-    );
+    let history = run_history(3, true, Crash::Process);
+    let stats = history.written.lock().expect("not poisoned");
+    assert!(stats.errors.contains_key("Refused"), "{:?}", stats.errors);
 }
 
 #[test]
@@ -375,10 +379,10 @@ fn count_outcomes(
     });
     let register = simulation.add_process("register");
     let client = simulation.add_process("client");
-    let written = Arc::new(Mutex::new(ClientStats::default()));
+    let stats = Arc::new(Mutex::new(ClientStats::default()));
     start_register(&mut simulation, register, true);
     let node = Client {
-        written: written.clone(),
+        written: stats.clone(),
     };
     simulation.start(
         client,
@@ -390,13 +394,13 @@ fn count_outcomes(
         }],
     );
     run(&mut simulation, register, client);
-    let written = written.lock().expect("not poisoned");
-    let mut seen = written.errors.clone();
-    seen.insert(
+    let stats = stats.lock().expect("not poisoned");
+    let mut outcomes = stats.errors.clone();
+    outcomes.insert(
         "acknowledged".into(),
-        u32::try_from(written.acknowledged.len()).expect("few"),
+        u32::try_from(stats.acknowledged.len()).expect("few"),
     );
-    seen
+    outcomes
 }
 
 #[test]
@@ -405,38 +409,41 @@ fn stalled_connections_and_hung_dials_time_out() {
         stall_per_million: 20_000,
         ..NetworkSettings::default()
     };
-    let seen = count_outcomes(stalls, |simulation, _, _| {
+    let outcomes = count_outcomes(stalls, |simulation, _, _| {
         simulation.run_for(Duration::from_secs(60))
     });
     assert!(
-        seen["TimedOut"] > 5 && seen["acknowledged"] > 100,
-        "{seen:?}"
+        outcomes["TimedOut"] > 5 && outcomes["acknowledged"] > 100,
+        "{outcomes:?}"
     );
-    assert!(!seen.contains_key("Refused"), "{seen:?}");
+    assert!(!outcomes.contains_key("Refused"), "{outcomes:?}");
     let hangs = NetworkSettings {
         hang_per_million: 1_000_000,
         ..NetworkSettings::default()
     };
-    let seen = count_outcomes(hangs, |simulation, _, _| {
+    let outcomes = count_outcomes(hangs, |simulation, _, _| {
         simulation.run_for(Duration::from_secs(30))
     });
     assert!(
-        seen["TimedOut"] > 5 && seen["acknowledged"] == 0,
-        "{seen:?}"
+        outcomes["TimedOut"] > 5 && outcomes["acknowledged"] == 0,
+        "{outcomes:?}"
     );
     let refuses = NetworkSettings {
         refuse_per_million: 1_000_000,
         ..NetworkSettings::default()
     };
-    let seen = count_outcomes(refuses, |simulation, _, _| {
+    let outcomes = count_outcomes(refuses, |simulation, _, _| {
         simulation.run_for(Duration::from_secs(3))
     });
-    assert!(seen["Refused"] > 5 && seen["acknowledged"] == 0, "{seen:?}");
+    assert!(
+        outcomes["Refused"] > 5 && outcomes["acknowledged"] == 0,
+        "{outcomes:?}"
+    );
 }
 
 #[test]
 fn dial_succeeds_within_a_second_after_a_partition_heals() {
-    let seen = count_outcomes(
+    let outcomes = count_outcomes(
         NetworkSettings::default(),
         |simulation, register, client| {
             simulation.partition_one_way(client, register);
@@ -445,12 +452,12 @@ fn dial_succeeds_within_a_second_after_a_partition_heals() {
             simulation.run_for(Duration::from_secs(1));
         },
     );
-    assert!(seen["acknowledged"] > 0, "{seen:?}");
+    assert!(outcomes["acknowledged"] > 0, "{outcomes:?}");
 }
 
 #[test]
 fn one_way_partition_holds_responses_until_healed() {
-    let seen = count_outcomes(
+    let outcomes = count_outcomes(
         NetworkSettings::default(),
         |simulation, register, client| {
             simulation.run_for(Duration::from_millis(500));
@@ -474,7 +481,7 @@ fn one_way_partition_holds_responses_until_healed() {
             assert!(size(simulation) > before);
         },
     );
-    assert_eq!(seen.len(), 1, "{seen:?}");
+    assert_eq!(outcomes.len(), 1, "{outcomes:?}");
 }
 
 #[test]
@@ -494,8 +501,8 @@ fn slow_process_or_disk_reduces_throughput() {
         simulation.set_disk_delay(register, delay);
         simulation.run_for(Duration::from_secs(5));
     });
-    for held_up in [slow, disk] {
-        let (few, many) = (held_up["acknowledged"], fast["acknowledged"]);
+    for slowed in [slow, disk] {
+        let (few, many) = (slowed["acknowledged"], fast["acknowledged"]);
         assert!(few > 10 && few * 2 < many, "{few} and {many}");
     }
 }
@@ -507,8 +514,8 @@ fn broken_connections_reorder_but_never_duplicate_requests() {
         slow_per_million: 300_000,
         ..NetworkSettings::default()
     };
-    let mut unknown = (0, 0);
-    let seen = count_outcomes(breaks, |simulation, register, client| {
+    let mut stored_counts = (0, 0);
+    let outcomes = count_outcomes(breaks, |simulation, register, client| {
         simulation.run_for(Duration::from_secs(120));
         simulation.break_links(client, register);
         simulation.run_for(Duration::from_secs(2));
@@ -520,28 +527,22 @@ fn broken_connections_reorder_but_never_duplicate_requests() {
             .chunks_exact(8)
             .map(|n| u64::from_be_bytes(n.try_into().expect("eight")))
             .collect();
-        unknown.0 = numbers.len();
+        stored_counts.0 = numbers.len();
         assert!(
             !numbers.is_sorted(),
             "an old request arrives after a new one"
         );
         numbers.sort_unstable();
         numbers.dedup();
-        unknown.1 = numbers.len();
+        stored_counts.1 = numbers.len();
     });
     assert_eq!(
-        unknown.0, unknown.1,
+        stored_counts.0, stored_counts.1,
         "the network must not duplicate requests"
     );
-    let acknowledged = usize::try_from(seen["acknowledged"]).expect("few");
+    let acknowledged = usize::try_from(outcomes["acknowledged"]).expect("few");
     assert!(
-        seen["Disconnected"] > 10 && unknown.0 > acknowledged,
-        "{seen:?}"
+        outcomes["Disconnected"] > 10 && stored_counts.0 > acknowledged,
+        "{outcomes:?}"
     );
 }
-// RENAME all answer response
-// RENAME all ticket job
-// RENAME all seen outcomes
-// RENAME all held_up slowed
-// RENAME all unknown stored_counts
-// RENAME all written stats

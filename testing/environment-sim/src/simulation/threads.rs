@@ -14,7 +14,7 @@ use types::{Instant, Now};
 
 use super::{ReadyConnection, SimEvent, Simulation};
 use crate::ProcessId;
-use crate::disk::Activity;
+use crate::disk::DiskActivity;
 use crate::process::NodeId;
 
 /// The name of the nodes that run on the control thread.
@@ -112,7 +112,7 @@ pub(super) struct OperationCounts {
 }
 
 impl OperationCounts {
-    pub(super) fn of(activity: &Activity) -> Self {
+    pub(super) fn of(activity: &DiskActivity) -> Self {
         Self {
             writes: activity.writes,
             flushes: activity.flushed.len(),
@@ -203,8 +203,8 @@ impl Simulation {
     }
 
     /// Queues the work on a connection if its thread is blocked, and returns whether it did.
-    pub(super) fn queue_if_blocked(&mut self, stirred: &ReadyConnection) -> bool {
-        let (id, thread) = match stirred {
+    pub(super) fn queue_if_blocked(&mut self, connection: &ReadyConnection) -> bool {
+        let (id, thread) = match connection {
             ReadyConnection::Peer(id, key) => (*id, lane_thread(key.lane)),
             ReadyConnection::Link(link) => match self.links.get(link) {
                 Some(link) => (link.server, Thread::Request),
@@ -214,7 +214,7 @@ impl Simulation {
         let Some(queue) = self.blocked_queue(id, thread) else {
             return false;
         };
-        queue.push(match stirred {
+        queue.push(match connection {
             ReadyConnection::Peer(id, key) => SimEvent::PollPeer(*id, key.clone()),
             ReadyConnection::Link(link) => SimEvent::PollLink(*link),
         });
@@ -253,7 +253,7 @@ impl Simulation {
             return;
         };
         let is_final = !matches!(reply, Reply::Later | Reply::Parked { .. });
-        if is_final && self.takes_time(id, operations) {
+        if is_final && self.has_disk_latency(id, operations) {
             let response = std::mem::replace(&mut reply, Reply::Later);
             out.insert(0, Output::Reply(request, response));
         }
@@ -309,19 +309,18 @@ impl Simulation {
         &mut self,
         id: NodeId,
         thread: Thread,
-        waited: OperationCounts,
+        operations: OperationCounts,
         out: Vec<Output>,
     ) {
-        if self.takes_time(id, waited) {
+        if self.has_disk_latency(id, operations) {
             let thread = self.thread_of(id, thread);
-            self.wait_for_disk(id, waited, Some(thread), SimEvent::Execute(id, out));
+            self.wait_for_disk(id, operations, Some(thread), SimEvent::Execute(id, out));
         } else {
             self.execute(id, out);
         }
     }
 
-    // RENAME takes_time has_disk_latency
-    pub(super) fn takes_time(&self, id: NodeId, operations: OperationCounts) -> bool {
+    pub(super) fn has_disk_latency(&self, id: NodeId, operations: OperationCounts) -> bool {
         let latency = self.process(id.process).threads.latency;
         !latency.total(operations).is_zero()
     }
@@ -360,8 +359,8 @@ impl Simulation {
             return;
         };
         let queued = wait.blocks.and_then(|it| threads.blocked.remove(&it));
-        for happening in std::iter::once(wait.then).chain(queued.into_iter().flatten()) {
-            self.handle_event(happening, Some(id));
+        for event in std::iter::once(wait.then).chain(queued.into_iter().flatten()) {
+            self.handle_event(event, Some(id));
         }
     }
 }
@@ -376,6 +375,3 @@ fn lane_thread(lane: Lane) -> Thread {
 
 #[cfg(test)]
 mod tests;
-// RENAME all stirred connection
-// RENAME all happening event
-// RENAME all waited operations

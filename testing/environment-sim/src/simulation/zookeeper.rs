@@ -19,9 +19,9 @@ pub(super) struct ZookeeperState {
 
 impl Simulation {
     /// Adds a ZooKeeper ensemble, which all nodes in ZooKeeper mode will use.
-    pub fn add_zookeeper(&mut self, model: SimZookeeperSettings) {
+    pub fn add_zookeeper(&mut self, settings: SimZookeeperSettings) {
         self.zookeeper = Some(ZookeeperState {
-            ensemble: SimZookeeper::new(model),
+            ensemble: SimZookeeper::new(settings),
             nodes: BTreeMap::new(),
             next_poll_at: Instant::NEVER,
         });
@@ -34,12 +34,12 @@ impl Simulation {
 
     /// Calls `action` on the ZooKeeper model and schedules the resulting events. Panics if the
     /// simulation has no ZooKeeper.
-    pub fn with_zookeeper<T>(&mut self, act: impl FnOnce(&mut SimZookeeper, Instant) -> T) -> T {
+    pub fn with_zookeeper<T>(&mut self, action: impl FnOnce(&mut SimZookeeper, Instant) -> T) -> T {
         let now = self.now;
-        let Some(attached) = &mut self.zookeeper else {
+        let Some(zookeeper) = &mut self.zookeeper else {
             panic!("the simulation has no ensemble");
         };
-        let result = act(&mut attached.ensemble, now);
+        let result = action(&mut zookeeper.ensemble, now);
         self.schedule_zookeeper_poll();
         result
     }
@@ -47,9 +47,9 @@ impl Simulation {
     /// Returns the ZooKeeper clients of a process's nodes.
     #[must_use]
     pub fn zookeeper_clients(&self, id: ProcessId) -> Vec<ZookeeperClientId> {
-        let nodes = self.zookeeper.iter().flat_map(|attached| &attached.nodes);
-        let of_process = nodes.filter(|(_, node)| node.process == id);
-        of_process.map(|(client, _)| *client).collect()
+        let nodes = self.zookeeper.iter().flat_map(|zookeeper| &zookeeper.nodes);
+        let process_nodes = nodes.filter(|(_, node)| node.process == id);
+        process_nodes.map(|(client, _)| *client).collect()
     }
 
     /// Partitions a process from ZooKeeper until `until`.
@@ -62,15 +62,15 @@ impl Simulation {
     pub(super) fn crash_zookeeper_clients(&mut self, id: ProcessId) {
         for client in self.zookeeper_clients(id) {
             self.with_zookeeper(|ensemble, now| ensemble.crash_client(now, client));
-            if let Some(attached) = &mut self.zookeeper {
-                attached.nodes.remove(&client);
+            if let Some(zookeeper) = &mut self.zookeeper {
+                zookeeper.nodes.remove(&client);
             }
         }
     }
 
     pub(super) fn send_to_zookeeper(&mut self, id: NodeId, request: ZookeeperRequest) {
         let now = self.now;
-        let Some(attached) = &mut self.zookeeper else {
+        let Some(zookeeper) = &mut self.zookeeper else {
             if let ZookeeperRequest::Open(number, _) = request {
                 let state = SessionState::Failed("no ZooKeeper server listens".to_owned());
                 self.on(id, Event::Zookeeper(ZookeeperEvent::Session(number, state)));
@@ -80,38 +80,38 @@ impl Simulation {
         // Run and node numbers are small. Including the run makes a restarted process a new client.
         let number = (id.process.0 as u64) << 40 | id.run << 8 | id.node as u64;
         let client = ZookeeperClientId(number);
-        attached.nodes.insert(client, id);
-        attached.ensemble.request(now, client, request);
+        zookeeper.nodes.insert(client, id);
+        zookeeper.ensemble.request(now, client, request);
         self.schedule_zookeeper_poll();
     }
 
     fn schedule_zookeeper_poll(&mut self) {
         let now = self.now;
-        let Some(attached) = &mut self.zookeeper else {
+        let Some(zookeeper) = &mut self.zookeeper else {
             return;
         };
-        let at = attached.ensemble.next_event().max(now);
-        if at < attached.next_poll_at {
-            attached.next_poll_at = at;
+        let at = zookeeper.ensemble.next_event().max(now);
+        if at < zookeeper.next_poll_at {
+            zookeeper.next_poll_at = at;
             self.schedule(at, SimEvent::PollZookeeper);
         }
     }
 
     pub(super) fn poll_zookeeper(&mut self) {
         let now = self.now;
-        let Some(attached) = &mut self.zookeeper else {
+        let Some(zookeeper) = &mut self.zookeeper else {
             return;
         };
-        if attached.next_poll_at <= now {
-            attached.next_poll_at = Instant::NEVER;
+        if zookeeper.next_poll_at <= now {
+            zookeeper.next_poll_at = Instant::NEVER;
         }
-        let reported = attached.ensemble.run(now);
-        for (client, event) in reported {
-            let nodes = self.zookeeper.as_ref().map(|attached| &attached.nodes);
+        let events = zookeeper.ensemble.run(now);
+        for (client, event) in events {
+            let nodes = self.zookeeper.as_ref().map(|zookeeper| &zookeeper.nodes);
             let Some(id) = nodes.and_then(|nodes| nodes.get(&client)).copied() else {
                 continue;
             };
-            let line = format!("{} gets {}", self.name(id), summary(&event));
+            let line = format!("{} gets {}", self.name(id), format_event(&event));
             self.trace.line(now, &format_args!("{line}"));
             self.schedule(now, SimEvent::FromZookeeper(id, event));
         }
@@ -119,8 +119,7 @@ impl Simulation {
     }
 }
 
-// RENAME summary format_event
-fn summary(event: &ZookeeperEvent) -> String {
+fn format_event(event: &ZookeeperEvent) -> String {
     match event {
         ZookeeperEvent::Session(number, state) => format!("session {} {state:?}", number.0),
         ZookeeperEvent::Done(operation, Ok(_)) => format!("operation {} is done", operation.0),
@@ -130,8 +129,3 @@ fn summary(event: &ZookeeperEvent) -> String {
         ZookeeperEvent::Changed(_, path, change) => format!("{path} {change:?}"),
     }
 }
-// RENAME all act action
-// RENAME all attached zookeeper
-// RENAME all of_process process_nodes
-// RENAME all reported events
-// RENAME all model settings

@@ -64,7 +64,7 @@ impl SimZookeeper {
         number: SessionNumber,
         settings: ZookeeperClientSettings,
     ) {
-        let cut_until = self
+        let partition_end = self
             .clients
             .get(&id)
             .map_or(Instant(0), |client| client.partitioned_until);
@@ -80,7 +80,7 @@ impl SimZookeeper {
             in_flight: VecDeque::new(),
             last_heard: self.now,
             zxid: 0,
-            partitioned_until: cut_until,
+            partitioned_until: partition_end,
             dial: 0,
         };
         self.clients.insert(id, client);
@@ -158,7 +158,7 @@ impl SimZookeeper {
             return;
         };
         let server = usize::try_from(self.random.below(self.servers.len() as u64)).unwrap_or(0);
-        let (known, wished) = (client.session, client.settings.session_timeout);
+        let (session_id, requested_timeout) = (client.session, client.settings.session_timeout);
         let is_refused = client.partitioned_until > now
             || !self.has_majority
             || self.servers[server].tree.zxid < client.zxid;
@@ -170,7 +170,7 @@ impl SimZookeeper {
             client.connection = Some(connection);
             client.is_attached = false;
         }
-        self.send_to_server(connection, Request::Attach(known, wished));
+        self.send_to_server(connection, Request::Attach(session_id, requested_timeout));
     }
 
     /// Closes a client's connection, notifies the client and schedules a reconnect.
@@ -242,6 +242,3 @@ impl SimZookeeper {
         }
     }
 }
-// RENAME all cut_until partition_end
-// RENAME all known session_id
-// RENAME all wished requested_timeout

@@ -81,25 +81,24 @@ enum ModelEvent {
     SessionTimeout(i64),
 }
 
-// RENAME Scheduled ScheduledEvent
-struct Scheduled {
+struct ScheduledEvent {
     at: Instant,
     order: u64,
     event: ModelEvent,
 }
 
-impl PartialEq for Scheduled {
+impl PartialEq for ScheduledEvent {
     fn eq(&self, other: &Self) -> bool {
         self.order == other.order
     }
 }
-impl Eq for Scheduled {}
-impl PartialOrd for Scheduled {
+impl Eq for ScheduledEvent {}
+impl PartialOrd for ScheduledEvent {
     fn partial_cmp(&self, other: &Self) -> Option<std::cmp::Ordering> {
         Some(self.cmp(other))
     }
 }
-impl Ord for Scheduled {
+impl Ord for ScheduledEvent {
     fn cmp(&self, other: &Self) -> std::cmp::Ordering {
         (self.at, self.order).cmp(&(other.at, other.order))
     }
@@ -110,7 +109,7 @@ pub struct SimZookeeper {
     model: SimZookeeperSettings,
     random: Random,
     now: Instant,
-    heap: BinaryHeap<Reverse<Scheduled>>,
+    heap: BinaryHeap<Reverse<ScheduledEvent>>,
     order: u64,
     /// The leader's tree, with all transactions applied.
     tree: Tree,
@@ -198,8 +197,8 @@ impl SimZookeeper {
         self.now = self.now.max(now);
     }
 
-    fn handle_event(&mut self, happening: ModelEvent) {
-        match happening {
+    fn handle_event(&mut self, event: ModelEvent) {
+        match event {
             ModelEvent::RequestAtServer(connection, request) => {
                 self.on_request_at_server(connection, request)
             }
@@ -214,12 +213,12 @@ impl SimZookeeper {
         }
     }
 
-    fn schedule(&mut self, at: Instant, happening: ModelEvent) {
+    fn schedule(&mut self, at: Instant, event: ModelEvent) {
         self.order += 1;
-        self.heap.push(Reverse(Scheduled {
+        self.heap.push(Reverse(ScheduledEvent {
             at,
             order: self.order,
-            event: happening,
+            event,
         }));
     }
 
@@ -236,10 +235,11 @@ impl SimZookeeper {
     /// Removes a client whose process has died without closing its session.
     pub fn crash_client(&mut self, now: Instant, client: ZookeeperClientId) {
         self.advance(now);
-        if let Some(gone) = self.clients.remove(&client) {
-            self.drop_link(gone.connection());
+        if let Some(crashed) = self.clients.remove(&client) {
+            self.drop_link(crashed.connection());
         }
-        self.client_events.retain(|(of, _)| *of != client);
+        self.client_events
+            .retain(|(recipient, _)| *recipient != client);
     }
 
     /// Partitions a client from the ensemble until `until`.
@@ -312,12 +312,8 @@ impl SimZookeeper {
     ) -> Result<(), environment::ZookeeperError> {
         self.advance(now);
         let zxid = self.tree.zxid + 1;
-        let (steps, _) = self.tree.validate(zxid, 0, writes)?;
-        self.commit(steps);
+        let (changes, _) = self.tree.validate(zxid, 0, writes)?;
+        self.commit(changes);
         Ok(())
     }
 }
-// RENAME all happening event
-// RENAME all gone crashed
-// RENAME all of recipient
-// RENAME all steps changes

@@ -166,7 +166,7 @@ impl SimZookeeper {
     ) -> Option<Message> {
         let link = self.links.get(&connection)?;
         let server = self.servers.get_mut(link.server)?;
-        let answer = match operation {
+        let response = match operation {
             Operation::Get(path) => server
                 .tree
                 .get(path)
@@ -195,7 +195,7 @@ impl SimZookeeper {
             }
             Operation::Write(_) | Operation::Sync => return None,
         };
-        Some(Message::Done(id, answer, server.tree.zxid))
+        Some(Message::Done(id, response, server.tree.zxid))
     }
 
     pub(super) fn on_request_at_leader(&mut self, connection: ConnectionNumber) {
@@ -210,7 +210,9 @@ impl SimZookeeper {
         }
         let session = link.session;
         let message = match request {
-            Request::Attach(known, wished) => self.attach(connection, known, wished),
+            Request::Attach(session_id, requested_timeout) => {
+                self.attach(connection, session_id, requested_timeout)
+            }
             Request::Close => {
                 if let Some(session) = session {
                     self.end_session(session);
@@ -222,7 +224,7 @@ impl SimZookeeper {
                 else {
                     return self.lose_connection(connection);
                 };
-                let answer = match operation {
+                let response = match operation {
                     Operation::Write(writes) => {
                         let zxid = self.tree.zxid + 1;
                         self.tree
@@ -234,7 +236,7 @@ impl SimZookeeper {
                     }
                     _ => Ok(OperationResponse::Done),
                 };
-                Message::Done(id, answer, self.tree.zxid)
+                Message::Done(id, response, self.tree.zxid)
             }
         };
         let zxid = self.tree.zxid;
@@ -250,11 +252,11 @@ impl SimZookeeper {
     fn attach(
         &mut self,
         connection: ConnectionNumber,
-        known: Option<i64>,
+        session_id: Option<i64>,
         requested_timeout: Duration,
     ) -> Message {
         let tick = self.model.tick;
-        let (id, timeout) = match known {
+        let (id, timeout) = match session_id {
             Some(id) => match self.sessions.get(&id) {
                 Some(session) => (id, session.timeout),
                 None => return Message::Expired,
@@ -306,7 +308,7 @@ impl SimZookeeper {
         };
         follower.applied += 1;
         let changes = follower.tree.apply(*zxid, steps);
-        let mut reported = Vec::new();
+        let mut notifications = Vec::new();
         for (path, change) in changes {
             let fires = |watch: &&Watch| match watch.recursive {
                 true => change != Change::Children && is_within(&watch.path, &path),
@@ -319,13 +321,13 @@ impl SimZookeeper {
                 .filter(fires)
                 .map(|watch| watch.connection)
                 .collect();
-            reported.extend(
+            notifications.extend(
                 watchers
                     .into_iter()
                     .map(|connection| (connection, path.clone(), change)),
             );
         }
-        for (connection, path, change) in reported {
+        for (connection, path, change) in notifications {
             self.send_to_client(connection, Message::Changed(path, change));
         }
         self.send_ready_responses(server);
@@ -341,7 +343,7 @@ impl SimZookeeper {
                     .forwarded
                     .as_ref()
                     .and_then(|(_, decided)| decided.as_ref());
-                decided.is_some_and(|(needs, _)| *needs <= zxid)
+                decided.is_some_and(|(required_zxid, _)| *required_zxid <= zxid)
             })
             .map(|(connection, _)| *connection)
             .collect();
@@ -485,8 +487,3 @@ fn next_tick(at: Instant, tick: Duration) -> Instant {
     let tick = u64::try_from(tick.as_nanos()).unwrap_or(u64::MAX).max(1);
     Instant(at.0.div_ceil(tick).saturating_mul(tick))
 }
-// RENAME all answer response
-// RENAME all known session_id
-// RENAME all wished requested_timeout
-// RENAME all reported notifications
-// RENAME all needs required_zxid

@@ -101,28 +101,30 @@ impl Fixture {
     }
 
     fn states(&self, client: ZookeeperClientId) -> Vec<SessionState> {
-        let states = self.events.iter().filter_map(|(of, event)| match event {
-            ZookeeperEvent::Session(_, state) if *of == client => Some(state.clone()),
-            _ => None,
-        });
+        let states = self
+            .events
+            .iter()
+            .filter_map(|(recipient, event)| match event {
+                ZookeeperEvent::Session(_, state) if *recipient == client => Some(state.clone()),
+                _ => None,
+            });
         states.collect()
     }
 }
 
 #[test]
-// RENAME local made result
 fn multi_write_is_atomic() {
     let mut fixture = Fixture::new(SimZookeeperSettings::default());
     fixture.open(A, 1);
-    let made = fixture.execute(
+    let result = fixture.execute(
         A,
         Operation::Write(vec![create("/a", false), create("/a/b", false)]),
     );
-    let Ok(OperationResponse::Written(stats)) = made else {
-        panic!("{made:?}");
+    let Ok(OperationResponse::Written(stats)) = result else {
+        panic!("{result:?}");
     };
     assert_eq!(stats.len(), 2);
-    let refused = fixture.execute(
+    let rejected = fixture.execute(
         A,
         Operation::Write(vec![
             set("/a", b"new", Some(0)),
@@ -133,7 +135,7 @@ fn multi_write_is_atomic() {
         index: 1,
         error: Box::new(ZookeeperError::BadVersion),
     };
-    assert_eq!(refused, Err(expected));
+    assert_eq!(rejected, Err(expected));
     assert_eq!(
         fixture
             .ensemble
@@ -242,25 +244,26 @@ fn watch_event_precedes_read_that_observes_change() {
                 break id;
             }
         };
-        let place = |wanted: &dyn Fn(&ZookeeperEvent) -> bool| {
+        let position = |predicate: &dyn Fn(&ZookeeperEvent) -> bool| {
             fixture
                 .events
                 .iter()
-                .position(|(of, event)| *of == B && wanted(event))
+                .position(|(recipient, event)| *recipient == B && predicate(event))
                 .expect("reported")
         };
-        let change = place(&|event| {
+        let change = position(&|event| {
             matches!(event,
                 ZookeeperEvent::Changed(_, path, Change::Created) if path == "/a/b")
         });
-        let answer = place(&|event| matches!(event, ZookeeperEvent::Done(id, _) if *id == read));
-        assert!(change < answer, "seed {seed}");
+        let response =
+            position(&|event| matches!(event, ZookeeperEvent::Done(id, _) if *id == read));
+        assert!(change < response, "seed {seed}");
     }
 }
 
 #[test]
 fn reads_can_be_stale_until_sync() {
-    let mut behind = 0;
+    let mut stale_reads = 0;
     for seed in 0..60 {
         let lag = (Duration::ZERO, Duration::from_millis(50));
         let mut fixture = Fixture::new(SimZookeeperSettings {
@@ -277,17 +280,16 @@ fn reads_can_be_stale_until_sync() {
         let sync = fixture.send(B, Operation::Sync);
         let late = fixture.send(B, Operation::Get("/a".to_owned()));
         fixture.run_for(Duration::from_millis(500));
-        behind += usize::from(fixture.result(early) == Some(Err(ZookeeperError::NoNode)));
+        stale_reads += usize::from(fixture.result(early) == Some(Err(ZookeeperError::NoNode)));
         assert_eq!(fixture.result(sync), Some(Ok(OperationResponse::Done)));
         assert!(matches!(fixture.result(late), Some(Ok(_))), "seed {seed}");
     }
-    assert!(behind > 5, "some reads must be stale: {behind}");
+    assert!(stale_reads > 5, "some reads must be stale: {stale_reads}");
 }
 
 #[test]
-// RENAME local made applied
 fn outcome_of_lost_write_is_final_after_reconnect() {
-    let (mut made, mut not) = (0, 0);
+    let (mut applied, mut not_applied) = (0, 0);
     for seed in 0..200 {
         let mut fixture = Fixture::new(SimZookeeperSettings {
             seed,
@@ -309,8 +311,8 @@ fn outcome_of_lost_write_is_final_after_reconnect() {
             Ok(_) => assert!(seen),
             Err(error) => {
                 assert_eq!(error, ZookeeperError::Disconnected);
-                made += usize::from(seen);
-                not += usize::from(!seen);
+                applied += usize::from(seen);
+                not_applied += usize::from(!seen);
             }
         }
         fixture.run_for(Duration::from_secs(20));
@@ -321,8 +323,8 @@ fn outcome_of_lost_write_is_final_after_reconnect() {
         );
     }
     assert!(
-        made > 10 && not > 10,
-        "both outcomes must occur: {made} applied, {not} not applied"
+        applied > 10 && not_applied > 10,
+        "both outcomes must occur: {applied} applied, {not_applied} not applied"
     );
 }
 
@@ -333,16 +335,18 @@ fn partitioned_client_learns_of_expiry_after_reconnecting() {
     fixture
         .execute(A, Operation::Write(vec![create("/e", true)]))
         .expect("created");
-    let cut_at = fixture.now;
+    let partitioned_at = fixture.now;
     fixture
         .ensemble
-        .partition(cut_at, A, cut_at + Duration::from_secs(30));
+        .partition(partitioned_at, A, partitioned_at + Duration::from_secs(30));
     fixture.run_for(Duration::from_secs(10));
     assert!(
         fixture.ensemble.get("/e").is_none(),
         "the session must have expired"
     );
-    let disconnected = SessionState::Disconnected { last_heard: cut_at };
+    let disconnected = SessionState::Disconnected {
+        last_heard: partitioned_at,
+    };
     assert_eq!(fixture.states(A).last(), Some(&disconnected));
     fixture.run_for(Duration::from_secs(25));
     assert_eq!(fixture.states(A).last(), Some(&SessionState::Expired));
@@ -395,11 +399,3 @@ fn watch_is_removed_on_disconnect() {
         .filter(|(_, event)| matches!(event, ZookeeperEvent::Changed(..)));
     assert_eq!(changes.count(), 0);
 }
-// RENAME all of recipient
-// RENAME all refused rejected
-// RENAME all place position
-// RENAME all wanted predicate
-// RENAME all answer response
-// RENAME all cut_at partitioned_at
-// RENAME all not not_applied
-// RENAME all behind stale_reads

@@ -84,13 +84,13 @@ impl Tree {
         let mut changes = Vec::new();
         let mut stats = Vec::new();
         for (index, write) in writes.iter().enumerate() {
-            let refused = |error| ZookeeperError::WriteFailed {
+            let write_failed = |error| ZookeeperError::WriteFailed {
                 index,
                 error: Box::new(error),
             };
             let (change, stat) = scratch
                 .validate_write(zxid, session, write)
-                .map_err(refused)?;
+                .map_err(write_failed)?;
             changes.extend(change);
             stats.push(stat);
         }
@@ -103,7 +103,7 @@ impl Tree {
         zxid: i64,
         changes: &[ValidatedChange],
     ) -> Vec<(String, Change)> {
-        let mut seen = Vec::new();
+        let mut events = Vec::new();
         for change in changes {
             match change {
                 ValidatedChange::Create(path, data, owner) => {
@@ -119,13 +119,13 @@ impl Tree {
                         ..Znode::default()
                     };
                     self.nodes.insert(path.clone(), node);
-                    seen.push((path.clone(), Change::Created));
+                    events.push((path.clone(), Change::Created));
                     if let Some((parent, name)) = parent_and_name(path) {
                         if let Some(parent) = self.nodes.get_mut(parent) {
                             parent.names.insert(name.to_owned());
                             parent.children_created += 1;
                         }
-                        seen.push((parent.to_owned(), Change::Children));
+                        events.push((parent.to_owned(), Change::Children));
                     }
                 }
                 ValidatedChange::Set(path, data) => {
@@ -134,22 +134,22 @@ impl Tree {
                         node.stat.version += 1;
                         node.stat.modified = zxid;
                     }
-                    seen.push((path.clone(), Change::Data));
+                    events.push((path.clone(), Change::Data));
                 }
                 ValidatedChange::Delete(path) => {
                     self.nodes.remove(path);
-                    seen.push((path.clone(), Change::Deleted));
+                    events.push((path.clone(), Change::Deleted));
                     if let Some((parent, name)) = parent_and_name(path) {
                         if let Some(parent) = self.nodes.get_mut(parent) {
                             parent.names.remove(name);
                         }
-                        seen.push((parent.to_owned(), Change::Children));
+                        events.push((parent.to_owned(), Change::Children));
                     }
                 }
             }
         }
         self.zxid = zxid;
-        seen
+        events
     }
 }
 
@@ -223,8 +223,7 @@ impl Overlay<'_> {
         Ok((Some(change), Some(stat)))
     }
 
-    // RENAME at_version check_version
-    fn at_version(
+    fn check_version(
         &self,
         path: &str,
         version: Option<i32>,
@@ -261,19 +260,19 @@ impl Overlay<'_> {
                 data,
                 version,
             } => {
-                let (mut stat, count) = self.at_version(path, *version)?;
+                let (mut stat, count) = self.check_version(path, *version)?;
                 stat.version += 1;
                 stat.modified = zxid;
                 self.touched.insert(path.clone(), Some((stat, count)));
                 let children = i32::try_from(count).unwrap_or(i32::MAX);
-                let reported = Stat { children, ..stat };
+                let new_stat = Stat { children, ..stat };
                 Ok((
                     Some(ValidatedChange::Set(path.clone(), data.clone())),
-                    Some(reported),
+                    Some(new_stat),
                 ))
             }
             Write::Delete { path, version } => {
-                let (_, count) = self.at_version(path, *version)?;
+                let (_, count) = self.check_version(path, *version)?;
                 if count > 0 {
                     return Err(ZookeeperError::NotEmpty);
                 }
@@ -282,12 +281,9 @@ impl Overlay<'_> {
                 Ok((Some(ValidatedChange::Delete(path.clone())), None))
             }
             Write::Check { path, version } => {
-                self.at_version(path, Some(*version))?;
+                self.check_version(path, Some(*version))?;
                 Ok((None, None))
             }
         }
     }
 }
-// RENAME all refused write_failed
-// RENAME all seen events
-// RENAME all reported new_stat

@@ -50,7 +50,7 @@ fn parse(input: &Bytes) -> bool {
     for batch in Batch::split_lenient(input.clone()) {
         drop(batch);
     }
-    let Ok(batch) = Batch::first(input) else {
+    let Ok(batch) = Batch::parse_first(input) else {
         return false;
     };
     let limits = AppendLimits {
@@ -66,14 +66,18 @@ fn parse(input: &Bytes) -> bool {
         "a validated batch cannot be read: {read:?}"
     );
     if valid {
-        let again = batch.recompressed(Compression::None, None, INFLATED_BYTES_MAX, usize::MAX);
-        let again = again.and_then(|batch| {
+        let recompressed =
+            batch.recompressed(Compression::None, None, INFLATED_BYTES_MAX, usize::MAX);
+        let recompressed = recompressed.and_then(|batch| {
             batch
                 .records(INFLATED_BYTES_MAX)?
                 .collect::<Result<Vec<_>, _>>()
         });
-        assert_eq!(again.ok(), read.ok(), "decompression changed the records");
+        assert_eq!(
+            recompressed.ok(),
+            read.ok(),
+            "decompression changed the records"
+        );
     }
     valid
 }
-// RENAME all again recompressed

@@ -28,11 +28,9 @@ const NOW: Now = Now {
     wall: Timestamp(1_700_000_000_000),
 };
 /// Number of batches in the intact log.
-// RENAME BATCHES BATCH_COUNT
-const BATCHES: i64 = 30;
+const BATCH_COUNT: i64 = 30;
 
-// RENAME CLOSED CLOSED_DIRECTORY
-pub(super) const CLOSED: Target = Target {
+pub(super) const CLOSED_DIRECTORY: Target = Target {
     name: "closed-log-directories",
     about: "a log directory that was closed cleanly",
     generate: |random| generate(random, closed_files()),
@@ -41,8 +39,7 @@ pub(super) const CLOSED: Target = Target {
     base_bytes: 64 << 20,
 };
 
-// RENAME KILLED KILLED_DIRECTORY
-pub(super) const KILLED: Target = Target {
+pub(super) const KILLED_DIRECTORY: Target = Target {
     name: "killed-log-directories",
     about: "a log directory whose process was killed",
     generate: |random| generate(random, killed_files()),
@@ -107,7 +104,7 @@ fn append(log: &mut PartitionLog, number: i64, epoch: i32) -> Result<(), LogErro
         &[],
     );
     let bytes = builder.build();
-    let Ok(batch) = Batch::first(&bytes) else {
+    let Ok(batch) = Batch::parse_first(&bytes) else {
         unreachable!("a newly built batch is valid");
     };
     log.append_as_leader(&[LeaderBatch::trusted(&batch)], LeaderEpoch(epoch), NOW)
@@ -118,9 +115,9 @@ fn append(log: &mut PartitionLog, number: i64, epoch: i32) -> Result<(), LogErro
 fn build_directory(shutdown: Shutdown) -> Files {
     let disk = SimDisk::new();
     let built = open(&disk).and_then(|(directory, mut log)| {
-        for number in 0..BATCHES {
+        for number in 0..BATCH_COUNT {
             append(&mut log, number, i32::try_from(number / 10).unwrap_or(0))?;
-            if number == BATCHES / 2
+            if number == BATCH_COUNT / 2
                 && let Some(flush) = log.begin_flush(FlushScope::All)?
             {
                 for file in &flush.files {
@@ -148,8 +145,8 @@ fn build_directory(shutdown: Shutdown) -> Files {
 }
 
 /// Corrupts or removes one to three files, and serializes the directory.
-fn generate(random: &mut Random, whole: &Files) -> Vec<u8> {
-    let mut files = whole.clone();
+fn generate(random: &mut Random, intact: &Files) -> Vec<u8> {
+    let mut files = intact.clone();
     for _ in 0..=random.below(3) {
         let position = random.below(files.len());
         if random.below(8) == 0 {
@@ -204,7 +201,7 @@ fn check_directory(input: &Bytes) -> bool {
     read_all(&mut log, start, end);
     // The append may be rejected, for example because of its sequence number. That must leave the
     // log intact.
-    if append(&mut log, BATCHES, i32::MAX - 1).is_ok() {
+    if append(&mut log, BATCH_COUNT, i32::MAX - 1).is_ok() {
         assert_eq!(
             log.log_end_offset(),
             Offset(end.0 + 1),
@@ -217,12 +214,12 @@ fn check_directory(input: &Bytes) -> bool {
     let (start, end) = (log.log_start_offset(), log.log_end_offset());
     drop(log);
     if closed.is_ok() {
-        let again = open(&disk);
-        let (_, again) = again.unwrap_or_else(|error| {
+        let reopened = open(&disk);
+        let (_, reopened) = reopened.unwrap_or_else(|error| {
             panic!("the log does not reopen after a clean shutdown: {error}")
         });
         assert_eq!(
-            (again.log_start_offset(), again.log_end_offset()),
+            (reopened.log_start_offset(), reopened.log_end_offset()),
             (start, end),
             "after a restart"
         );
@@ -232,7 +229,7 @@ fn check_directory(input: &Bytes) -> bool {
 
 /// Scrubs the flushed data twice. The second pass must not report any corruption again.
 fn scrub(log: &mut PartitionLog) {
-    for is_known in [false, true] {
+    for is_second_pass in [false, true] {
         let mut position = None;
         while let Ok(Some(slice)) = log.begin_scrub(position, 700) {
             let finished = slice.run().map(|()| log.finish_scrub(&slice));
@@ -240,9 +237,9 @@ fn scrub(log: &mut PartitionLog) {
                 return;
             };
             assert!(
-                scrubbed.found.is_none() || !is_known,
+                scrubbed.new_corrupt_offsets.is_none() || !is_second_pass,
                 "{:?} is found again",
-                scrubbed.found
+                scrubbed.new_corrupt_offsets
             );
             position = scrubbed.next;
         }
@@ -282,6 +279,3 @@ fn read_all(log: &mut PartitionLog, start: Offset, end: Offset) {
         from = next;
     }
 }
-// RENAME all whole intact
-// RENAME all again reopened
-// RENAME all is_known is_second_pass

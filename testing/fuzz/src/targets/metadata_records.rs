@@ -48,12 +48,11 @@ fn parse(input: &Bytes) -> bool {
     let Ok(record) = Record::decode(input.clone()) else {
         return false;
     };
-    let again = record.encode().map(Record::decode);
+    let round_trip = record.encode().map(Record::decode);
     assert!(
-        matches!(again, Ok(Ok(_))),
+        matches!(round_trip, Ok(Ok(_))),
         "{} does not survive a round trip",
         record.name()
     );
     true
 }
-// RENAME all again round_trip

@@ -25,10 +25,9 @@ const HASH: Hash = Hash::Sha256;
 const USER: &str = "a,b=c";
 const PASSWORD: &str = "secret";
 
-// RENAME OneUser SingleUserStore
-struct OneUser(ScramKeys);
+struct SingleUserStore(ScramKeys);
 
-impl CredentialStore for OneUser {
+impl CredentialStore for SingleUserStore {
     fn has_password(&self, _: &str, _: &str) -> bool {
         false
     }
@@ -46,10 +45,10 @@ impl CredentialStore for OneUser {
     }
 }
 
-static USERS: LazyLock<OneUser> = LazyLock::new(|| {
+static USERS: LazyLock<SingleUserStore> = LazyLock::new(|| {
     let iterations = NonZeroU32::new(ITERATIONS_MIN).expect("not zero");
     let salted = HASH.salt_password(PASSWORD, b"salt", iterations);
-    OneUser(ScramKeys::from_salted_password(
+    SingleUserStore(ScramKeys::from_salted_password(
         HASH,
         &salted,
         b"salt".to_vec(),
@@ -59,7 +58,7 @@ static USERS: LazyLock<OneUser> = LazyLock::new(|| {
 
 /// The messages of a successful authentication, in order.
 static TRANSCRIPT: LazyLock<Vec<Vec<u8>>> = LazyLock::new(|| {
-    let (mut client, mut server) = peers();
+    let (mut client, mut server) = new_client_and_server();
     let (mut transcript, mut next) = (Vec::new(), Some(client.initial_response()));
     while let Some(request) = next {
         let (Step::Continue(response) | Step::Done(response, _)) =
@@ -75,8 +74,7 @@ static TRANSCRIPT: LazyLock<Vec<Vec<u8>>> = LazyLock::new(|| {
     transcript
 });
 
-// RENAME peers new_client_and_server
-fn peers() -> (SaslClient, SaslServer) {
+fn new_client_and_server() -> (SaslClient, SaslServer) {
     let credentials = Credentials {
         mechanism: Mechanism::Scram(HASH),
         user: USER.to_owned(),
@@ -99,7 +97,7 @@ fn parse(input: &Bytes) -> bool {
     let (index, corrupt) = (usize::from(input[0]), &input[1..]);
     let mut messages: Vec<&[u8]> = TRANSCRIPT.iter().map(Vec::as_slice).collect();
     messages[index] = corrupt;
-    let (mut client, mut server) = peers();
+    let (mut client, mut server) = new_client_and_server();
     if index % 2 == 1 {
         return client.evaluate_challenge(messages[1]).is_ok()
             && client.evaluate_challenge(messages[3]).is_ok();

@@ -101,10 +101,8 @@ mod tests {
 
     #[test]
     fn intact_producer_snapshot_is_accepted() {
-        let whole =
+        let snapshot =
             include_bytes!("../../../../crates/storage/log-state/tests/golden/producers.snapshot");
-        assert!((PRODUCER_SNAPSHOTS.parse)(&Bytes::from_static(whole)));
+        assert!((PRODUCER_SNAPSHOTS.parse)(&Bytes::from_static(snapshot)));
     }
 }
-// RENAME all again round_trip
-// RENAME all whole snapshot

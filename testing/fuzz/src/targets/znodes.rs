@@ -36,15 +36,15 @@ const HIGHWATER_ZNODES: &str = r#"/highwater/features 1 {"version":1,"features":
 fn valid_trees() -> &'static [Vec<u8>] {
     static VALID: OnceLock<Vec<Vec<u8>>> = OnceLock::new();
     VALID.get_or_init(|| {
-        let writes = plan_import(&parse(KAFKA_ZNODES)).map(|survey| survey.writes.concat());
-        let mut ours = format!("{KAFKA_ZNODES}{HIGHWATER_ZNODES}");
+        let writes = plan_import(&parse(KAFKA_ZNODES)).map(|plan| plan.writes.concat());
+        let mut migrated = format!("{KAFKA_ZNODES}{HIGHWATER_ZNODES}");
         for write in writes.unwrap_or_default() {
             if let Write::Create { path, data, .. } = write {
                 let data = String::from_utf8_lossy(&data).into_owned();
-                ours.push_str(&format!("{path} 0 {data}\n"));
+                migrated.push_str(&format!("{path} 0 {data}\n"));
             }
         }
-        vec![KAFKA_ZNODES.as_bytes().to_vec(), ours.into_bytes()]
+        vec![KAFKA_ZNODES.as_bytes().to_vec(), migrated.into_bytes()]
     })
 }
 
@@ -72,24 +72,20 @@ fn generate(random: &mut Random) -> Vec<u8> {
 fn check_tree(input: &Bytes) -> bool {
     let tree = parse(&String::from_utf8_lossy(input));
     match plan_import(&tree) {
-        Ok(survey) => {
-            let adds = |write: &Write| match write {
+        Ok(plan) => {
+            let creates_new_znode = |write: &Write| match write {
                 Write::Create { path, .. } => !tree.contains_key(path),
                 _ => false,
             };
             assert!(
-                survey.writes.concat().iter().all(adds),
+                plan.writes.concat().iter().all(creates_new_znode),
                 "a takeover must only create new znodes"
             );
             true
         }
-        Err(obstacles) => {
-            assert!(!obstacles.is_empty(), "a rejection must have a reason");
+        Err(errors) => {
+            assert!(!errors.is_empty(), "a rejection must have a reason");
             false
         }
     }
 }
-// RENAME all survey plan
-// RENAME all ours migrated
-// RENAME all adds creates_new_znode
-// RENAME all obstacles errors

@@ -47,8 +47,11 @@ impl Groups {
         report: &mut Report,
     ) {
         for key in owned {
-            let place = (group.clone(), generation, key.clone());
-            let owner = self.owners.entry(place).or_insert_with(|| member.clone());
+            let assignment = (group.clone(), generation, key.clone());
+            let owner = self
+                .owners
+                .entry(assignment)
+                .or_insert_with(|| member.clone());
             if owner != member {
                 let evidence = format!("{owner} and {member} in generation {generation}");
                 report.add(
@@ -102,7 +105,7 @@ impl Groups {
         if offset < before {
             let evidence = format!("fetched offset {offset} after {before}");
             report.add(
-                AnomalyKind::CommitWentBack,
+                AnomalyKind::CommittedOffsetDecreased,
                 GroupPartitionName(group, key),
                 evidence,
             );
@@ -110,4 +113,3 @@ impl Groups {
         commits.read = commits.read.max(Some(offset));
     }
 }
-// RENAME all place assignment

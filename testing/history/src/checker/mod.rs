@@ -19,17 +19,14 @@ use sweep::HistoryChecker;
 pub struct Guarantees {
     /// Whether records that were acknowledged with `acks=all` or delivered to a consumer must
     /// survive. False if the run had more unclean failures than replication tolerates.
-    // RENAME committed_survives committed_records_survive
-    pub committed_survives: bool,
+    pub committed_records_survive: bool,
     /// Whether records that were acknowledged with `acks=1` must survive. True only if no leader
     /// failed.
-    // RENAME acks_one_survives acks_one_records_survive
-    pub acks_one_survives: bool,
+    pub acks_one_records_survive: bool,
     /// Whether the history ends with a complete read of each partition.
     pub ends_with_final_reads: bool,
     /// Whether records are deleted only on request, and not by retention.
-    // RENAME only_requests_delete deletes_only_on_request
-    pub only_requests_delete: bool,
+    pub deletes_only_on_request: bool,
     /// Maximum time in nanoseconds until an acknowledged record is visible to polls, or `None` for
     /// no limit.
     pub visible_within: Option<u64>,
@@ -38,10 +35,10 @@ pub struct Guarantees {
 impl Default for Guarantees {
     fn default() -> Self {
         Self {
-            committed_survives: true,
-            acks_one_survives: false,
+            committed_records_survive: true,
+            acks_one_records_survive: false,
             ends_with_final_reads: true,
-            only_requests_delete: false,
+            deletes_only_on_request: false,
             visible_within: None,
         }
     }
@@ -79,21 +76,17 @@ pub enum AnomalyKind {
     /// A poll returned records at or above the high watermark of the same response.
     AboveWatermark,
     /// A client saw the end offset decrease.
-    // RENAME EndWentBack EndOffsetDecreased
-    EndWentBack,
+    EndOffsetDecreased,
     /// A client saw the log start offset decrease, and no DeleteRecords request explains it.
-    // RENAME StartWentBack LogStartOffsetDecreased
-    StartWentBack,
+    LogStartOffsetDecreased,
     /// The log start offset is higher than any deletion request specified.
-    // RENAME DeletedUnasked UnrequestedDeletion
-    DeletedUnasked,
+    UnrequestedDeletion,
     /// A poll returned records below the log start offset of the same response.
     BelowStart,
     /// Two members own the same partition in one generation.
     TwoOwners,
     /// A group's committed offset decreased.
-    // RENAME CommitWentBack CommittedOffsetDecreased
-    CommitWentBack,
+    CommittedOffsetDecreased,
     /// A group has a committed offset that no client committed.
     PhantomCommit,
 }
@@ -108,9 +101,9 @@ impl AnomalyKind {
                 | Self::PollSkip
                 | Self::NonmonotonicSend
                 | Self::RealtimeOrder
-                | Self::EndWentBack
-                | Self::StartWentBack
-                | Self::CommitWentBack
+                | Self::EndOffsetDecreased
+                | Self::LogStartOffsetDecreased
+                | Self::CommittedOffsetDecreased
         )
     }
 }
@@ -144,10 +137,10 @@ pub struct Report {
 }
 
 impl Report {
-    pub(crate) fn add(&mut self, kind: AnomalyKind, place: impl fmt::Display, evidence: String) {
+    pub(crate) fn add(&mut self, kind: AnomalyKind, location: impl fmt::Display, evidence: String) {
         self.anomalies.push(Anomaly {
             kind,
-            location: place.to_string(),
+            location: location.to_string(),
             evidence,
         });
     }
@@ -167,11 +160,9 @@ impl fmt::Display for PartitionName<'_> {
 /// Checks a history. The entries must be sorted by time.
 #[must_use]
 pub fn check(entries: &[Entry], guarantees: &Guarantees) -> Report {
-    let mut sweep = HistoryChecker::new(*guarantees);
+    let mut checker = HistoryChecker::new(*guarantees);
     for entry in entries {
-        sweep.apply(entry);
+        checker.apply(entry);
     }
-    sweep.finish()
+    checker.finish()
 }
-// RENAME all place location
-// RENAME all sweep checker

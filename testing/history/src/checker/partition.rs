@@ -132,7 +132,7 @@ impl Partition {
         key: &PartitionKey,
         offset: i64,
         value: Value,
-        (said, at): (&str, u64),
+        (observation, at): (&str, u64),
         report: &mut Report,
     ) {
         let (before, _) = *self.read.entry(offset).or_insert((value, at));
@@ -141,7 +141,7 @@ impl Partition {
                 .reported
                 .insert((AnomalyKind::InconsistentOffsets, offset))
         {
-            let evidence = format!("offset {offset}: {before} first, {value} {said} later");
+            let evidence = format!("offset {offset}: {before} first, {value} {observation} later");
             report.add(
                 AnomalyKind::InconsistentOffsets,
                 PartitionName(key),
@@ -152,12 +152,12 @@ impl Partition {
         let sent = self.sent.get(&value).copied().unwrap_or_default();
         // As in Kafka, a replica that restarts its log above deleted records has no producer state
         // for them. If it becomes the leader, it cannot detect a retry as a duplicate.
-        let is_forgotten = (other.min(offset) + 1..=other.max(offset))
+        let lost_producer_state = (other.min(offset) + 1..=other.max(offset))
             .contains(&self.deleted_below)
             || self.deleted_below == i64::MAX;
         if other != offset
             && sent.idempotent
-            && !is_forgotten
+            && !lost_producer_state
             && self
                 .reported
                 .insert((AnomalyKind::Duplicate, offset.max(other)))
@@ -177,16 +177,20 @@ impl Partition {
         log_start: i64,
         report: &mut Report,
     ) {
-        let seen = self.clients.entry(client.clone()).or_default();
-        let position = offset.or(seen.position);
+        let state = self.clients.entry(client.clone()).or_default();
+        let position = offset.or(state.position);
         if log_start >= 0 {
             // The log start offset may decrease after a deletion: the leader may fail before its
             // followers learn of the deletion, and the records then reappear.
-            if log_start < seen.log_start && self.deleted_below < seen.log_start {
-                let evidence = format!("{client} saw {} and then {log_start}", seen.log_start);
-                report.add(AnomalyKind::StartWentBack, PartitionName(key), evidence);
+            if log_start < state.log_start && self.deleted_below < state.log_start {
+                let evidence = format!("{client} saw {} and then {log_start}", state.log_start);
+                report.add(
+                    AnomalyKind::LogStartOffsetDecreased,
+                    PartitionName(key),
+                    evidence,
+                );
             }
-            seen.log_start = seen.log_start.max(log_start);
+            state.log_start = state.log_start.max(log_start);
         }
         if let Some(ConsumedRecord(first, _)) = records.first().filter(|first| first.0 < log_start)
         {
@@ -204,8 +208,8 @@ impl Partition {
         }
         check_consecutive_offsets(key, client, records, report);
         if let Some(ConsumedRecord(last, _)) = records.last() {
-            seen.position = Some(last + 1);
-            seen.end = seen.end.max(last + 1);
+            state.position = Some(last + 1);
+            state.end = state.end.max(last + 1);
         }
         for ConsumedRecord(offset, value) in records {
             match self.sent.get(value) {
@@ -236,13 +240,17 @@ impl Partition {
         if log_start > self.deleted_below
             && self
                 .reported
-                .insert((AnomalyKind::DeletedUnasked, log_start))
+                .insert((AnomalyKind::UnrequestedDeletion, log_start))
         {
             let evidence = format!(
                 "the log starts at {log_start}, but deletion was requested only below {}",
                 self.deleted_below
             );
-            report.add(AnomalyKind::DeletedUnasked, PartitionName(key), evidence);
+            report.add(
+                AnomalyKind::UnrequestedDeletion,
+                PartitionName(key),
+                evidence,
+            );
         }
     }
 
@@ -272,12 +280,16 @@ impl Partition {
         end: i64,
         report: &mut Report,
     ) {
-        let seen = self.clients.entry(client.clone()).or_default();
-        if end < seen.end {
-            let evidence = format!("{client} saw {} and then {end}", seen.end);
-            report.add(AnomalyKind::EndWentBack, PartitionName(key), evidence);
+        let state = self.clients.entry(client.clone()).or_default();
+        if end < state.end {
+            let evidence = format!("{client} saw {} and then {end}", state.end);
+            report.add(
+                AnomalyKind::EndOffsetDecreased,
+                PartitionName(key),
+                evidence,
+            );
         }
-        seen.end = seen.end.max(end);
+        state.end = state.end.max(end);
     }
 
     /// Updates the worst visibility lag. `acknowledged_end` is the end of the acknowledged records
@@ -285,14 +297,18 @@ impl Partition {
     pub(super) fn record_lag(
         &self,
         high_watermark: i64,
-        floor: i64,
+        acknowledged_end: i64,
         began: u64,
         report: &mut Report,
     ) {
-        if high_watermark < 0 || high_watermark >= floor {
+        if high_watermark < 0 || high_watermark >= acknowledged_end {
             return;
         }
-        if let Some((_, (_, at))) = self.acknowledged.range(high_watermark..floor).next() {
+        if let Some((_, (_, at))) = self
+            .acknowledged
+            .range(high_watermark..acknowledged_end)
+            .next()
+        {
             report.worst_lag = report.worst_lag.max(began.saturating_sub(*at));
         }
     }
@@ -304,15 +320,16 @@ impl Partition {
         (records, began): (&[ConsumedRecord], u64),
         log_start: i64,
     ) {
-        let seen = self.clients.entry(client.clone()).or_default();
-        seen.final_poll_start = seen.final_poll_start.max(began);
-        seen.is_final_reader = true;
-        seen.final_log_start = seen.final_log_start.max(log_start);
+        let state = self.clients.entry(client.clone()).or_default();
+        state.final_poll_start = state.final_poll_start.max(began);
+        state.is_final_reader = true;
+        state.final_log_start = state.final_log_start.max(log_start);
         let values = records
             .iter()
             .map(|ConsumedRecord(offset, value)| (*offset, *value));
         let from = offset.unwrap_or(0);
-        seen.final_records
+        state
+            .final_records
             .extend(values.filter(|(offset, _)| *offset >= from));
     }
 
@@ -321,19 +338,23 @@ impl Partition {
         if !guarantees.ends_with_final_reads {
             return;
         }
-        for (client, seen) in self.clients.iter().filter(|(_, seen)| seen.is_final_reader) {
-            let end = seen
+        for (client, state) in self
+            .clients
+            .iter()
+            .filter(|(_, state)| state.is_final_reader)
+        {
+            let end = state
                 .final_records
                 .keys()
                 .next_back()
                 .map_or(0, |last| last + 1);
             let mut expected: BTreeMap<i64, (Value, &str)> = BTreeMap::new();
-            let mut expect = |offset: i64, value: Value, at: u64, how| {
-                if at <= seen.final_poll_start || offset < end {
-                    expected.insert(offset, (value, how));
+            let mut expect = |offset: i64, value: Value, at: u64, observation| {
+                if at <= state.final_poll_start || offset < end {
+                    expected.insert(offset, (value, observation));
                 }
             };
-            if guarantees.committed_survives {
+            if guarantees.committed_records_survive {
                 for (offset, (value, at)) in &self.read {
                     expect(*offset, *value, *at, "delivered");
                 }
@@ -341,12 +362,13 @@ impl Partition {
             for (offset, (value, at)) in &self.acknowledged {
                 expect(*offset, *value, *at, "acknowledged");
             }
-            for (offset, (value, how)) in expected.range(seen.final_log_start..) {
-                match seen.final_records.get(offset) {
-                    Some(there) if there == value => {}
-                    Some(there) => {
+            for (offset, (value, observation)) in expected.range(state.final_log_start..) {
+                match state.final_records.get(offset) {
+                    Some(actual) if actual == value => {}
+                    Some(actual) => {
                         let evidence = format!(
-                            "offset {offset}: {value} was {how}, {client} read {there} in the end"
+                            "offset {offset}: {value} was {observation}, {client} read {actual} in \
+                             the end"
                         );
                         report.add(AnomalyKind::LostWrite, PartitionName(key), evidence);
                     }
@@ -357,8 +379,8 @@ impl Partition {
                             AnomalyKind::Unseen
                         };
                         let evidence = format!(
-                            "offset {offset}: {value} was {how}, {client} read up to {end} in the \
-                             end"
+                            "offset {offset}: {value} was {observation}, {client} read up to {end} \
+                             in the end"
                         );
                         report.add(kind, PartitionName(key), evidence);
                     }
@@ -392,9 +414,3 @@ fn check_consecutive_offsets(
         }
     }
 }
-// RENAME all said observation
-// RENAME all seen state
-// RENAME all there actual
-// RENAME all how observation
-// RENAME all is_forgotten lost_producer_state
-// RENAME all floor acknowledged_end

@@ -27,9 +27,9 @@ pub(super) struct HistoryChecker {
 }
 
 impl HistoryChecker {
-    pub(super) fn new(promises: Guarantees) -> Self {
+    pub(super) fn new(guarantees: Guarantees) -> Self {
         Self {
-            guarantees: promises,
+            guarantees,
             pending: BTreeMap::new(),
             partitions: BTreeMap::new(),
             groups: Groups::default(),
@@ -42,16 +42,16 @@ impl HistoryChecker {
         match &entry.event {
             ClientEvent::Note(_) => {}
             ClientEvent::Invoke(operation) => {
-                let open = self.begin(operation, entry.at);
-                self.pending.insert(id, open);
+                let pending = self.begin(operation, entry.at);
+                self.pending.insert(id, pending);
             }
             ClientEvent::Ok(outcome) => {
-                if let Some(open) = self.pending.remove(&id) {
-                    self.end(&entry.client, open, outcome, entry.at);
+                if let Some(pending) = self.pending.remove(&id) {
+                    self.end(&entry.client, pending, outcome, entry.at);
                 }
             }
             ClientEvent::Fail(_) => {
-                if let Some(open) = self.pending.remove(&id)
+                if let Some(pending) = self.pending.remove(&id)
                     && let Operation::Send {
                         topic,
                         partition,
@@ -59,7 +59,7 @@ impl HistoryChecker {
                         first,
                         count,
                         ..
-                    } = open.operation
+                    } = pending.operation
                 {
                     let partition = self.partition(&topic, partition);
                     partition.fail(producer, first, count);
@@ -77,7 +77,7 @@ impl HistoryChecker {
     }
 
     fn begin(&mut self, operation: &Operation, at: u64) -> PendingOperation {
-        let mut open = PendingOperation {
+        let mut pending = PendingOperation {
             operation: operation.clone(),
             at,
             acknowledged_end: 0,
@@ -95,13 +95,13 @@ impl HistoryChecker {
             } => {
                 let partition = self.partition(topic, *partition);
                 partition.begin_send(*producer, *first, *count, *idempotent);
-                open.acknowledged_end = partition.acknowledged_end();
+                pending.acknowledged_end = partition.acknowledged_end();
             }
             Operation::Poll {
                 topic, partition, ..
             }
             | Operation::End { topic, partition } => {
-                open.acknowledged_end = self.partition(topic, *partition).acknowledged_end();
+                pending.acknowledged_end = self.partition(topic, *partition).acknowledged_end();
             }
             Operation::Delete {
                 topic,
@@ -124,19 +124,19 @@ impl HistoryChecker {
                 partition,
             } => {
                 let key = (topic.clone(), *partition);
-                open.committed = self.groups.acknowledged(group, &key);
+                pending.committed = self.groups.acknowledged(group, &key);
             }
         }
-        open
+        pending
     }
 
-    fn end(&mut self, client: &Arc<str>, open: PendingOperation, outcome: &Outcome, at: u64) {
-        match (&open.operation, outcome) {
+    fn end(&mut self, client: &Arc<str>, pending: PendingOperation, outcome: &Outcome, at: u64) {
+        match (&pending.operation, outcome) {
             (Operation::Send { .. }, Outcome::Sent { base_offset }) => {
-                self.end_send(&open, *base_offset, at);
+                self.end_send(&pending, *base_offset, at);
             }
             (Operation::Poll { .. }, Outcome::Polled { .. }) => {
-                self.end_poll(client, &open, outcome, at);
+                self.end_poll(client, &pending, outcome, at);
             }
             (Operation::End { topic, partition }, Outcome::Ended { offset }) => {
                 let key = (topic.clone(), *partition);
@@ -149,11 +149,11 @@ impl HistoryChecker {
                 },
                 Outcome::Deleted { log_start },
             ) => self.check_log_start(&(topic.clone(), *partition), *log_start),
-            (operation, outcome) => self.end_group_operation(operation, outcome, open.committed),
+            (operation, outcome) => self.end_group_operation(operation, outcome, pending.committed),
         }
     }
 
-    fn end_send(&mut self, open: &PendingOperation, base_offset: Option<i64>, at: u64) {
+    fn end_send(&mut self, pending: &PendingOperation, base_offset: Option<i64>, at: u64) {
         let Operation::Send {
             topic,
             partition,
@@ -162,15 +162,15 @@ impl HistoryChecker {
             first,
             count,
             ..
-        } = &open.operation
+        } = &pending.operation
         else {
             return;
         };
         self.report.acknowledged += u64::from(*count);
         let survives = match acks {
             0 => false,
-            1 => self.guarantees.acks_one_survives,
-            _ => self.guarantees.committed_survives,
+            1 => self.guarantees.acks_one_records_survive,
+            _ => self.guarantees.committed_records_survive,
         };
         if let (Some(base_offset), true) = (base_offset, survives) {
             let send = AcknowledgedSend {
@@ -178,7 +178,7 @@ impl HistoryChecker {
                 first: *first,
                 count: *count,
                 base_offset,
-                acknowledged_end: open.acknowledged_end,
+                acknowledged_end: pending.acknowledged_end,
             };
             let key = (topic.clone(), *partition);
             let partition = self.partitions.entry(key.clone()).or_default();
@@ -186,7 +186,13 @@ impl HistoryChecker {
         }
     }
 
-    fn end_poll(&mut self, client: &Arc<str>, open: &PendingOperation, outcome: &Outcome, at: u64) {
+    fn end_poll(
+        &mut self,
+        client: &Arc<str>,
+        pending: &PendingOperation,
+        outcome: &Outcome,
+        at: u64,
+    ) {
         let (
             Operation::Poll {
                 topic,
@@ -199,7 +205,7 @@ impl HistoryChecker {
                 high_watermark,
                 log_start,
             },
-        ) = (&open.operation, outcome)
+        ) = (&pending.operation, outcome)
         else {
             return;
         };
@@ -209,15 +215,20 @@ impl HistoryChecker {
         report.read += records.len() as u64;
         partition.check_poll(&key, client, *offset, (records, at), *log_start, report);
         partition.check_high_watermark(&key, client, records, *high_watermark, report);
-        partition.record_lag(*high_watermark, open.acknowledged_end, open.at, report);
+        partition.record_lag(
+            *high_watermark,
+            pending.acknowledged_end,
+            pending.at,
+            report,
+        );
         if *last {
-            partition.record_final_read(client, *offset, (records, open.at), *log_start);
+            partition.record_final_read(client, *offset, (records, pending.at), *log_start);
         }
         self.check_log_start(&key, *log_start);
     }
 
     fn check_log_start(&mut self, key: &PartitionKey, log_start: i64) {
-        if self.guarantees.only_requests_delete {
+        if self.guarantees.deletes_only_on_request {
             let partition = self.partitions.entry(key.clone()).or_default();
             partition.check_log_start(key, log_start, &mut self.report);
         }
@@ -266,11 +277,11 @@ impl HistoryChecker {
     }
 
     pub(super) fn finish(mut self) -> Report {
-        let promises = self.guarantees;
+        let guarantees = self.guarantees;
         for (key, partition) in &self.partitions {
-            partition.finish(key, promises, &mut self.report);
+            partition.finish(key, guarantees, &mut self.report);
         }
-        if let Some(bound) = promises.visible_within
+        if let Some(bound) = guarantees.visible_within
             && self.report.worst_lag > bound
         {
             let lag = self.report.worst_lag;
@@ -278,7 +289,7 @@ impl HistoryChecker {
             self.report
                 .add(super::AnomalyKind::RealtimeLag, "a poll", evidence);
         }
-        if !promises.committed_survives {
+        if !guarantees.committed_records_survive {
             self.report
                 .anomalies
                 .retain(|anomaly| anomaly.kind.applies_despite_data_loss());
@@ -286,5 +297,3 @@ impl HistoryChecker {
         self.report
     }
 }
-// RENAME all promises guarantees
-// RENAME all open pending

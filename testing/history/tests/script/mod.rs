@@ -17,14 +17,14 @@ pub(crate) struct HistoryBuilder {
 pub(crate) const TOPIC: &str = "t";
 
 impl HistoryBuilder {
-    pub(crate) fn push(&mut self, client: &str, op: u64, what: ClientEvent) {
+    pub(crate) fn push(&mut self, client: &str, op: u64, event: ClientEvent) {
         let at = (self.entries.len() as u64 + 1) * 1000;
         let client = client.into();
         self.entries.push(Entry {
             at,
             client,
             op,
-            event: what,
+            event,
         });
     }
 
@@ -215,22 +215,22 @@ impl HistoryBuilder {
         self.final_read(partition, &all);
     }
 
-    pub(crate) fn check(&self, promises: &Guarantees) -> Report {
-        check(&self.entries, promises)
+    pub(crate) fn check(&self, guarantees: &Guarantees) -> Report {
+        check(&self.entries, guarantees)
     }
 }
 
 /// Returns the anomaly kinds of a history. Asserts that they do not change if a valid history
 /// precedes or follows it.
 pub(crate) fn anomaly_kinds(
-    promises: &Guarantees,
+    guarantees: &Guarantees,
     write: impl Fn(&mut HistoryBuilder),
 ) -> Vec<AnomalyKind> {
     let mut alone = HistoryBuilder::default();
     write(&mut alone);
-    let kinds_of = |script: &HistoryBuilder| {
-        let mut kinds: Vec<AnomalyKind> = script
-            .check(promises)
+    let kinds_of = |builder: &HistoryBuilder| {
+        let mut kinds: Vec<AnomalyKind> = builder
+            .check(guarantees)
             .anomalies
             .iter()
             .map(|anomaly| anomaly.kind)
@@ -239,16 +239,16 @@ pub(crate) fn anomaly_kinds(
         kinds.dedup();
         kinds
     };
-    let shown = kinds_of(&alone);
+    let expected = kinds_of(&alone);
     let mut after = HistoryBuilder::default();
     after.add_valid_history();
     write(&mut after);
-    assert_eq!(kinds_of(&after), shown);
+    assert_eq!(kinds_of(&after), expected);
     let mut before = HistoryBuilder::default();
     write(&mut before);
     before.add_valid_history();
-    assert_eq!(kinds_of(&before), shown);
-    shown
+    assert_eq!(kinds_of(&before), expected);
+    expected
 }
 
 /// Asserts that each history has this anomaly and no other.
@@ -274,7 +274,3 @@ pub(crate) fn send_and_read(s: &mut HistoryBuilder, count: u64) {
         .collect();
     s.final_read(0, &all);
 }
-// RENAME all promises guarantees
-// RENAME all what event
-// RENAME all shown expected
-// RENAME all script builder

@@ -5,9 +5,9 @@ use crate::WorkloadSummary;
 /// Compares the acknowledgements with the final read of each partition.
 #[must_use]
 pub fn acknowledged_never_lost(observed: &WorkloadSummary) -> Vec<String> {
-    let lost = observed.acknowledged.iter().filter_map(|(place, value)| {
-        let (partition, offset) = place;
-        match observed.final_read.get(place) {
+    let lost = observed.acknowledged.iter().filter_map(|(key, value)| {
+        let (partition, offset) = key;
+        match observed.final_read.get(key) {
             Some(read) if read == value => None,
             Some(read) => Some(format!(
                 "partition {partition} offset {offset}: {value:?} was acknowledged, but {read:?} \
@@ -20,4 +20,3 @@ pub fn acknowledged_never_lost(observed: &WorkloadSummary) -> Vec<String> {
     });
     lost.collect()
 }
-// RENAME all place key

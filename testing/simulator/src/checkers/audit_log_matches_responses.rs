@@ -16,8 +16,8 @@ use protocol::ApiKey;
 use types::ControllerEpoch;
 
 use super::ClusterView;
-use crate::audit_log::{AuditEvent, AuditedRequest, Conclusion, Subject, next_sequence};
-use crate::clients::{CLIENT_PRINCIPAL, GUARDED};
+use crate::audit_log::{AuditEvent, AuditSubject, AuditedRequest, RequestOutcome, next_sequence};
+use crate::clients::{CLIENT_PRINCIPAL, PROTECTED_TOPIC};
 
 /// The principal of both clients and nodes in plans without authentication.
 const ANONYMOUS: &str = "User:ANONYMOUS";
@@ -100,7 +100,8 @@ impl AuditChecker {
     /// Returns whether the plan expects that a client may be denied the request in this event.
     fn may_be_denied(&self, event: &AuditEvent) -> bool {
         let is_deniable = |api: &ApiKey| api.name() == event.field("request");
-        let is_for_guarded_topic = event.field("resource") == Resource::topic(GUARDED).to_string();
+        let is_for_guarded_topic =
+            event.field("resource") == Resource::topic(PROTECTED_TOPIC).to_string();
         // Without authentication, nodes are not super users. A controller that has not loaded the
         // ACLs yet denies them, regardless of `allow.everyone.if.no.acl.found`.
         let lacked_acls = self.client_principal == ANONYMOUS
@@ -133,7 +134,7 @@ impl AuditChecker {
         requests
             .iter()
             .filter(|request| request.subject.api == ApiKey::CreateAcls)
-            .filter(|request| request.conclusion == Conclusion::Succeeded)
+            .filter(|request| request.conclusion == RequestOutcome::Succeeded)
             .filter(is_missing)
             .map(|request| format!("audit log: no event for a created ACL: {request:?}"))
             .collect()
@@ -147,7 +148,7 @@ fn last_known_absence(creation: &AuditedRequest, requests: &[AuditedRequest]) ->
     let first_attempt = attempts.map(|it| it.period.start).min();
     let deletions = requests.iter().filter(|it| {
         it.subject.acl == creation.subject.acl
-            && it.conclusion == Conclusion::Changed
+            && it.conclusion == RequestOutcome::Changed
             && it.period.end < creation.period.start
     });
     let starts = deletions.map(|it| it.period.start).chain(first_attempt);
@@ -162,11 +163,12 @@ fn missing_events(events: &[&AuditEvent], requests: &[AuditedRequest]) -> Vec<St
     let mut used = BTreeSet::new();
     let mut violations = Vec::new();
     for request in requests {
-        let (kind, describes): (_, fn(&AuditEvent, &Subject) -> bool) = match request.conclusion {
-            Conclusion::Denied => ("denied", describes_resource),
-            Conclusion::Changed => ("changed", describes_change),
-            Conclusion::Succeeded | Conclusion::Unknown => continue,
-        };
+        let (kind, describes): (_, fn(&AuditEvent, &AuditSubject) -> bool) =
+            match request.conclusion {
+                RequestOutcome::Denied => ("denied", describes_resource),
+                RequestOutcome::Changed => ("changed", describes_change),
+                RequestOutcome::Succeeded | RequestOutcome::Unknown => continue,
+            };
         let first = events.partition_point(|event| event.sequence < request.period.start);
         let is_recorded = events[first..]
             .iter()
@@ -192,8 +194,9 @@ fn rejected_changes(events: &[&AuditEvent], requests: &[AuditedRequest]) -> Vec<
             .peekable();
         // Changes that no administrator requested, such as internal topics, are not checked.
         let lacks_cause = causes.peek().is_some()
-            && !causes
-                .any(|it| it.period.start < event.sequence && it.conclusion != Conclusion::Denied);
+            && !causes.any(|it| {
+                it.period.start < event.sequence && it.conclusion != RequestOutcome::Denied
+            });
         let topic_id = event.field("topic_id");
         let is_repeated = event.field("event") == "changed"
             && !topic_id.is_empty()
@@ -208,12 +211,12 @@ fn rejected_changes(events: &[&AuditEvent], requests: &[AuditedRequest]) -> Vec<
     violations
 }
 
-fn describes_resource(event: &AuditEvent, subject: &Subject) -> bool {
+fn describes_resource(event: &AuditEvent, subject: &AuditSubject) -> bool {
     event.field("request") == subject.api.name() && event.field("resource") == subject.resource
 }
 
 /// Matches both confirmed and unconfirmed changes.
-fn describes_change(event: &AuditEvent, subject: &Subject) -> bool {
+fn describes_change(event: &AuditEvent, subject: &AuditSubject) -> bool {
     subject.action == Some(event.field("action"))
         && describes_resource(event, subject)
         && subject.acl.is_none_or(|acl| {
@@ -228,13 +231,17 @@ mod tests {
 
     use super::*;
     use crate::clients::Acl;
-    use Conclusion::{Changed, Denied, Succeeded, Unknown};
+    use RequestOutcome::{Changed, Denied, Succeeded, Unknown};
 
-    fn on_guarded_topic(api: ApiKey, action: Option<&'static str>) -> Subject {
-        Subject::new(api, Resource::topic(GUARDED), action)
+    fn on_guarded_topic(api: ApiKey, action: Option<&'static str>) -> AuditSubject {
+        AuditSubject::new(api, Resource::topic(PROTECTED_TOPIC), action)
     }
 
-    fn request(subject: &Subject, period: Range<u64>, conclusion: Conclusion) -> AuditedRequest {
+    fn request(
+        subject: &AuditSubject,
+        period: Range<u64>,
+        conclusion: RequestOutcome,
+    ) -> AuditedRequest {
         AuditedRequest {
             subject: subject.clone(),
             period,
@@ -242,7 +249,7 @@ mod tests {
         }
     }
 
-    fn event(subject: &Subject, sequence: u64, kind: &str) -> AuditEvent {
+    fn event(subject: &AuditSubject, sequence: u64, kind: &str) -> AuditEvent {
         let line = json!({
             "event": kind,
             "principal": CLIENT_PRINCIPAL,
@@ -298,8 +305,8 @@ mod tests {
 
     #[test]
     fn recreated_acl_needs_new_event_unless_controller_failed_over() {
-        let create = Subject::for_acl(ApiKey::CreateAcls, "create_acl", Acl::ALLOW_WRITE);
-        let delete = Subject::for_acl(ApiKey::DeleteAcls, "delete_acl", Acl::ALLOW_WRITE);
+        let create = AuditSubject::for_acl(ApiKey::CreateAcls, "create_acl", Acl::ALLOW_WRITE);
+        let delete = AuditSubject::for_acl(ApiKey::DeleteAcls, "delete_acl", Acl::ALLOW_WRITE);
         let events = [
             event(&create, 2, "change_unconfirmed"),
             event(&delete, 11, "changed"),

@@ -9,8 +9,7 @@ use super::ClusterView;
 use super::committed_never_changes::CommittedNeverChanges;
 
 /// The compacted topic that is deleted and recreated while it is being compacted.
-// RENAME RECREATED RECREATED_COMPACTED_TOPIC
-pub const RECREATED: &str = "recreated";
+pub const RECREATED_COMPACTED_TOPIC: &str = "recreated";
 const CHECKPOINT: &str = "/data/cleaner-offset-checkpoint";
 
 /// Checks that no replica's cleaner checkpoint is beyond the highest offset that the topic has
@@ -22,7 +21,7 @@ pub(super) fn cleaner_checkpoint_is_in_the_log(
 ) {
     for node in &view.nodes {
         let replicas = node.replicas.iter();
-        for replica in replicas.filter(|it| it.name.topic.as_str() == RECREATED) {
+        for replica in replicas.filter(|it| it.name.topic.as_str() == RECREATED_COMPACTED_TOPIC) {
             // The predecessor's entry is removed when the first append creates the directory.
             if !node
                 .disk
@@ -31,7 +30,7 @@ pub(super) fn cleaner_checkpoint_is_in_the_log(
                 continue;
             }
             let (topic, partition) = (replica.topic_id, replica.name.partition);
-            let prefix = format!("{RECREATED} {} ", partition.0);
+            let prefix = format!("{RECREATED_COMPACTED_TOPIC} {} ", partition.0);
             let entry = node.disk.inspect(Path::new(CHECKPOINT), |bytes| {
                 let mut lines = std::str::from_utf8(bytes).ok()?.lines();
                 lines.find_map(|line| line.strip_prefix(&prefix)?.parse::<i64>().ok())

@@ -40,12 +40,12 @@ impl CommittedLog {
         batches: impl IntoIterator<Item = &'a BatchSummary>,
         end: i64,
     ) -> Option<String> {
-        let mut place = 0;
+        let mut cursor = 0;
         for batch in batches.into_iter().filter(|batch| batch.end <= end) {
             if batch.base >= self.end {
                 self.batches.push(*batch);
                 self.end = batch.end;
-            } else if let Some(difference) = self.compare_batch(&mut place, batch) {
+            } else if let Some(difference) = self.compare_batch(&mut cursor, batch) {
                 return Some(difference);
             }
         }
@@ -57,19 +57,19 @@ impl CommittedLog {
     fn reset_to_leader(&mut self, epoch: LeaderEpoch, batches: &[BatchSummary], end: i64) -> u64 {
         self.unclean_since = Some(epoch);
         let before = self.end;
-        let mut place = 0;
+        let mut cursor = 0;
         let differs = batches.iter().position(|batch| {
-            batch.base < before && self.compare_batch(&mut place, batch).is_some()
+            batch.base < before && self.compare_batch(&mut cursor, batch).is_some()
                 || batch.end > before
         });
-        let same = differs.map_or(batches, |place| &batches[..place]);
+        let same = differs.map_or(batches, |cursor| &batches[..cursor]);
         let same_end = match (batches, same) {
             // All records were deleted.
             ([], _) => end,
             (_, [.., last]) => last.end,
             ([first, ..], []) => first.base,
         };
-        let replaced = self.first_replaced(batches).unwrap_or(before);
+        let replaced = self.first_replaced_offset(batches).unwrap_or(before);
         self.end = same_end.min(replaced);
         self.batches.retain(|batch| batch.end <= self.end);
         u64::try_from(before - self.end).unwrap_or(0)
@@ -80,16 +80,14 @@ impl CommittedLog {
     ///
     /// Epochs never decrease within a log, so the replica never had that batch. This holds even if
     /// compaction has removed the replica's own records at that offset.
-    // RENAME first_replaced first_replaced_offset
-    // RENAME local known committed
-    fn first_replaced(&self, batches: &[BatchSummary]) -> Option<i64> {
-        let replaced = self.batches.iter().find(|known| {
-            let next = batches.partition_point(|batch| batch.base < known.base);
+    fn first_replaced_offset(&self, batches: &[BatchSummary]) -> Option<i64> {
+        let replaced = self.batches.iter().find(|committed| {
+            let next = batches.partition_point(|batch| batch.base < committed.base);
             batches
                 .get(next)
-                .is_some_and(|next| next.epoch < known.epoch)
+                .is_some_and(|next| next.epoch < committed.epoch)
         });
-        replaced.map(|known| known.base)
+        replaced.map(|committed| committed.base)
     }
 
     fn is_authoritative(&self, replica: &ReplicaView) -> bool {
@@ -119,24 +117,25 @@ impl CommittedLog {
         &self,
         batches: impl IntoIterator<Item = &'a BatchSummary>,
     ) -> Option<String> {
-        let mut place = 0;
+        let mut cursor = 0;
         let mut batches = batches.into_iter();
-        batches.find_map(|batch| self.compare_batch(&mut place, batch))
+        batches.find_map(|batch| self.compare_batch(&mut cursor, batch))
     }
 
     /// Compares one batch with the reference log. `cursor` is the index after the previous match,
     /// which usually avoids a search.
-    // RENAME local known committed
     fn compare_batch(&self, cursor: &mut usize, batch: &BatchSummary) -> Option<String> {
         if self.batches.get(*cursor) == Some(batch) {
             *cursor += 1;
             return None;
         }
-        *cursor = self.batches.partition_point(|known| known.base < batch.end);
+        *cursor = self
+            .batches
+            .partition_point(|committed| committed.base < batch.end);
         match self.batches[..*cursor].last() {
-            Some(known) if known == batch => None,
-            Some(known) if known.end > batch.base => Some(format!(
-                "{known:?} was committed, but the log has {batch:?}"
+            Some(committed) if committed == batch => None,
+            Some(committed) if committed.end > batch.base => Some(format!(
+                "{committed:?} was committed, but the log has {batch:?}"
             )),
             // The batch precedes the first observed batch.
             _ => None,
@@ -145,12 +144,12 @@ impl CommittedLog {
 
     /// Describes the first committed batch at or after `start` that is missing from `batches`.
     pub(super) fn find_gap(&self, batches: &[BatchSummary], start: i64) -> Option<String> {
-        let mut there = batches.iter().map(|batch| batch.base).peekable();
+        let mut present = batches.iter().map(|batch| batch.base).peekable();
         let from = self.batches.partition_point(|batch| batch.base < start);
         let mut committed = self.batches[from..].iter().map(|batch| batch.base);
         let is_missing = |base: &i64| {
-            while there.next_if(|it| it < base).is_some() {}
-            there.peek() != Some(base)
+            while present.next_if(|it| it < base).is_some() {}
+            present.peek() != Some(base)
         };
         let missing = committed.find(is_missing)?;
         Some(format!(
@@ -188,29 +187,27 @@ impl CommittedNeverChanges {
 
     /// Detects unclean elections. The partition is in the `Recovering` state until its new leader
     /// reports recovery (KIP-704).
-    // RENAME local known registration
-    // RENAME local holder elected
     fn detect_unclean_elections(&mut self, view: &ClusterView<'_>) {
         let Some(image) = view.newest_image() else {
             return;
         };
         for topic in image.topics().iter() {
-            for (partition, known) in topic.partitions.iter() {
-                if known.leader_recovery_state != LeaderRecoveryState::Recovering {
+            for (partition, registration) in topic.partitions.iter() {
+                if registration.leader_recovery_state != LeaderRecoveryState::Recovering {
                     continue;
                 }
                 let log = self.logs.entry((topic.id, *partition)).or_default();
                 // If the elected leader fails before the checker observes it, it is now the first
                 // ELR member.
-                let (epoch, holder) = match known.leader {
+                let (epoch, elected) = match registration.leader {
                     BrokerId::NONE => (
-                        LeaderEpoch(known.leader_epoch.0 - 1),
-                        known.eligible_leaders.first(),
+                        LeaderEpoch(registration.leader_epoch.0 - 1),
+                        registration.eligible_leaders.first(),
                     ),
-                    ref leader => (known.leader_epoch, Some(leader)),
+                    ref leader => (registration.leader_epoch, Some(leader)),
                 };
-                let holder = view.nodes.iter().find(|node| Some(&node.id) == holder);
-                let (Some(leader), true) = (holder, log.unclean_since < Some(epoch)) else {
+                let elected = view.nodes.iter().find(|node| Some(&node.id) == elected);
+                let (Some(leader), true) = (elected, log.unclean_since < Some(epoch)) else {
                     continue;
                 };
                 let name = TopicPartition {
@@ -240,5 +237,3 @@ impl CommittedNeverChanges {
         u64::try_from(ends.sum::<i64>()).unwrap_or(0)
     }
 }
-// RENAME all place cursor
-// RENAME all there present

@@ -17,8 +17,7 @@ use super::committed_never_changes::CommittedNeverChanges;
 use super::{ClusterView, NodeView};
 
 /// The name of the compacted topic.
-// RENAME COMPACTED COMPACTED_TOPIC
-pub const COMPACTED: &str = "compacted";
+pub const COMPACTED_TOPIC: &str = "compacted";
 /// The check reads all records, so it runs less often than the others.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
@@ -27,8 +26,7 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 pub(super) struct CompactionKeepsLatest {
     records: BTreeMap<i64, Record>,
     /// The offset of the latest record of each key.
-    // RENAME newest latest_offsets
-    newest: BTreeMap<Bytes, i64>,
+    latest_offsets: BTreeMap<Bytes, i64>,
     checked_at: Option<Instant>,
     /// The newest metadata position observed. A restarted controller's older image has an outdated
     /// ISR.
@@ -56,7 +54,6 @@ fn read_records(node: &NodeView<'_>, name: &TopicPartition) -> Vec<Record> {
 }
 
 impl CompactionKeepsLatest {
-    // RENAME local known registration
     pub(super) fn check(
         &mut self,
         view: &ClusterView<'_>,
@@ -71,8 +68,10 @@ impl CompactionKeepsLatest {
             return;
         }
         self.newest_metadata = Some(image.position());
-        let (Some(topic), true) = (image.topic(COMPACTED), self.checked_at.is_none_or(is_due))
-        else {
+        let (Some(topic), true) = (
+            image.topic(COMPACTED_TOPIC),
+            self.checked_at.is_none_or(is_due),
+        ) else {
             return;
         };
         self.checked_at = Some(view.now);
@@ -81,7 +80,7 @@ impl CompactionKeepsLatest {
             topic: topic.name.clone(),
             partition,
         };
-        let Some((_, known)) = topic.partitions.iter().next() else {
+        let Some((_, registration)) = topic.partitions.iter().next() else {
             return;
         };
         // The checker does not track which keys an unclean election lost.
@@ -93,19 +92,17 @@ impl CompactionKeepsLatest {
             .iter()
             .filter(|node| node.is_running && !node.has_lost_data)
         {
-            self.compare(
+            self.check_replica(
                 node,
                 topic.id,
                 &name,
-                known.in_sync.contains(&node.id),
+                registration.in_sync.contains(&node.id),
                 violations,
             );
         }
     }
 
-    // RENAME compare check_replica
-    // RENAME local known committed
-    fn compare(
+    fn check_replica(
         &mut self,
         node: &NodeView<'_>,
         topic: TopicId,
@@ -117,16 +114,16 @@ impl CompactionKeepsLatest {
             return;
         };
         let records = read_records(node, name);
-        let there: BTreeMap<&Bytes, i64> = records
+        let present: BTreeMap<&Bytes, i64> = records
             .iter()
             .filter_map(|record| Some((record.key.as_ref()?, record.offset.0)))
             .collect();
         let start = replica.log_start.0;
-        let mut lacks = self.newest.iter().filter(|(key, newest)| {
-            let is_there = there.get(key).is_some_and(|offset| offset >= *newest);
-            is_in_sync && **newest >= start && !is_there
+        let mut missing = self.latest_offsets.iter().filter(|(key, newest)| {
+            let is_present = present.get(key).is_some_and(|offset| offset >= *newest);
+            is_in_sync && **newest >= start && !is_present
         });
-        if let Some((key, newest)) = lacks.next() {
+        if let Some((key, newest)) = missing.next() {
             violations.push(format!(
                 "a compacted topic keeps the newest record of every key: {name} on broker {} \
                  lacks offset {newest} of key {key:?}",
@@ -141,16 +138,16 @@ impl CompactionKeepsLatest {
             }
             let key = record.key.clone().unwrap_or_default();
             let offset = record.offset.0;
-            let known = self.records.entry(offset).or_insert_with(|| record.clone());
-            if *known != record {
+            let committed = self.records.entry(offset).or_insert_with(|| record.clone());
+            if *committed != record {
                 violations.push(format!(
                     "compaction changes no record: {name} on broker {} has {record:?}, and \
-                     {known:?} was committed",
+                     {committed:?} was committed",
                     node.id.0
                 ));
                 return;
             }
-            let newest = self.newest.entry(key).or_insert(offset);
+            let newest = self.latest_offsets.entry(key).or_insert(offset);
             *newest = offset.max(*newest);
         }
         let all = self.records.len() as u64;
@@ -162,6 +159,3 @@ impl CompactionKeepsLatest {
         self.removed
     }
 }
-// RENAME all there present
-// RENAME all is_there is_present
-// RENAME all lacks missing

@@ -24,8 +24,8 @@ struct EpochState {
 /// Returns the cached leader epoch of an offset.
 fn epoch_at(epochs: &[(LeaderEpoch, Offset)], offset: i64) -> Option<LeaderEpoch> {
     let above = epochs.partition_point(|(_, start)| start.0 <= offset);
-    let known = above.checked_sub(1).and_then(|place| epochs.get(place));
-    known.map(|(epoch, _)| *epoch)
+    let cached = above.checked_sub(1).and_then(|index| epochs.get(index));
+    cached.map(|(epoch, _)| *epoch)
 }
 
 fn find_mismatch<'a>(
@@ -33,9 +33,9 @@ fn find_mismatch<'a>(
     mut batches: impl Iterator<Item = &'a BatchSummary>,
 ) -> Option<String> {
     batches.find_map(|batch| {
-        let known = epoch_at(epochs, batch.base);
-        (known.map(|epoch| epoch.0) != Some(batch.epoch))
-            .then(|| format!("the epoch of {batch:?} is cached as {known:?}"))
+        let cached = epoch_at(epochs, batch.base);
+        (cached.map(|epoch| epoch.0) != Some(batch.epoch))
+            .then(|| format!("the epoch of {batch:?} is cached as {cached:?}"))
     })
 }
 
@@ -63,11 +63,11 @@ impl EpochsMatchTheLog {
                 }
                 let compared = self.compared.entry((node.id, replica.name.clone()));
                 let compared = compared.or_default();
-                let now = EpochState {
+                let current = EpochState {
                     leader_epoch: replica.leader_epoch,
                     epochs: epochs.clone(),
                 };
-                if *compared == now {
+                if *compared == current {
                     continue;
                 }
                 let batches = node.batches(&replica.name);
@@ -75,21 +75,17 @@ impl EpochsMatchTheLog {
                 let kept = batches.iter().filter(|batch| kept.contains(&batch.base));
                 let first = epochs.first().map_or(replica.log_end, |(_, start)| *start);
                 let log = committed.log(replica.topic_id, replica.name.partition);
-                let ever = log
+                let committed_batches = log
                     .into_iter()
                     .flat_map(|log| log.committed_batches(replica, first.max(replica.log_start).0));
-                if let Some(difference) = find_mismatch(epochs, kept.chain(ever)) {
+                if let Some(difference) = find_mismatch(epochs, kept.chain(committed_batches)) {
                     violations.push(format!(
                         "epochs match the log: {} on broker {}: {difference}",
                         replica.name, node.id.0
                     ));
                 }
-                *compared = now;
+                *compared = current;
             }
         }
     }
 }
-// RENAME all known cached
-// RENAME all place index
-// RENAME all ever committed_batches
-// RENAME all now current

@@ -10,8 +10,7 @@ use super::{BatchSummary, ClusterView, NodeView, is_being_copied};
 #[derive(Debug, Default)]
 pub(super) struct IsrHasCommittedRecords {
     /// The newest metadata position observed. A restarted controller's image may be older.
-    // RENAME newest newest_position
-    newest: Option<Position>,
+    newest_position: Option<Position>,
 }
 
 /// Describes the committed records at or after `start` that are missing from a node's disk.
@@ -42,8 +41,7 @@ fn find_missing_records(
 /// Returns whether a replica is being rebuilt from scratch and cannot be elected. It may appear in
 /// the ISR until the controller receives the broker's next report, because the leader keeps adding
 /// the replica back while its old log is caught up.
-// RENAME is_blocked_copy is_unelectable_while_copying
-fn is_blocked_copy(
+fn is_unelectable_while_copying(
     node: &NodeView<'_>,
     name: &TopicPartition,
     image: &Image,
@@ -63,18 +61,18 @@ fn required_start_offset(
     name: &TopicPartition,
     view: &ClusterView<'_>,
 ) -> i64 {
-    let unknown = || match view.has_retention(name.topic.as_str()) {
+    let start_if_down = || match view.has_retention(name.topic.as_str()) {
         true => {
             let batches = node.batches(name);
-            let all_gone = || node.log_end_offset(name, &batches);
-            batches.first().map_or_else(all_gone, |first| first.base)
+            let log_end = || node.log_end_offset(name, &batches);
+            batches.first().map_or_else(log_end, |first| first.base)
         }
         false => view
             .deletions
             .highest_requested(name.topic.as_str(), name.partition.0),
     };
     node.replica(topic, name)
-        .map_or_else(unknown, |view| view.log_start.0)
+        .map_or_else(start_if_down, |view| view.log_start.0)
 }
 
 impl IsrHasCommittedRecords {
@@ -87,13 +85,13 @@ impl IsrHasCommittedRecords {
         let Some(image) = view.active_image() else {
             return;
         };
-        if self.newest > Some(image.position()) {
+        if self.newest_position > Some(image.position()) {
             return;
         }
-        self.newest = Some(image.position());
+        self.newest_position = Some(image.position());
         let node = |id: BrokerId| view.nodes.iter().find(|node| node.id == id);
         for topic in image.topics().iter() {
-            for (partition, known) in topic.partitions.iter() {
+            for (partition, registration) in topic.partitions.iter() {
                 let Some(log) = committed.log(topic.id, *partition) else {
                     continue;
                 };
@@ -101,19 +99,22 @@ impl IsrHasCommittedRecords {
                     topic: topic.name.clone(),
                     partition: *partition,
                 };
-                let holders = known.in_sync.iter().chain(&known.eligible_leaders);
-                for holder in holders
+                let members = registration
+                    .in_sync
+                    .iter()
+                    .chain(&registration.eligible_leaders);
+                for member in members
                     .filter_map(|id| node(*id))
                     // The controller learns of a data loss only when the broker registers again.
                     .filter(|node| !node.has_lost_data)
-                    .filter(|node| !is_blocked_copy(node, &name, image, known))
+                    .filter(|node| !is_unelectable_while_copying(node, &name, image, registration))
                 {
-                    let start = required_start_offset(holder, topic.id, &name, view);
-                    if let Some(what) = find_missing_records(holder, &name, log, start) {
+                    let start = required_start_offset(member, topic.id, &name, view);
+                    if let Some(problem) = find_missing_records(member, &name, log, start) {
                         violations.push(format!(
-                            "ISR and ELR have all committed records: {name} on broker {}: {what} \
-                             (ISR {:?}, ELR {:?})",
-                            holder.id.0, known.in_sync, known.eligible_leaders
+                            "ISR and ELR have all committed records: {name} on broker {}: \
+                             {problem} (ISR {:?}, ELR {:?})",
+                            member.id.0, registration.in_sync, registration.eligible_leaders
                         ));
                     }
                 }
@@ -121,9 +122,3 @@ impl IsrHasCommittedRecords {
         }
     }
 }
-// RENAME all known registration
-// RENAME all what problem
-// RENAME all holders members
-// RENAME all holder member
-// RENAME all unknown start_if_down
-// RENAME all all_gone log_end

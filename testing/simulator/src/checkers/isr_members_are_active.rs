@@ -7,20 +7,23 @@ use super::ClusterView;
 pub(super) fn isr_members_are_active(view: &ClusterView<'_>, violations: &mut Vec<String>) {
     for image in view.nodes.iter().filter_map(|node| node.image.as_ref()) {
         for topic in image.topics().iter() {
-            for (partition, known) in topic.partitions.iter() {
+            for (partition, registration) in topic.partitions.iter() {
                 // The ISR cannot shrink if the partition has no leader or only one member is left.
-                if !known.has_leader() || known.in_sync.len() < 2 {
+                if !registration.has_leader() || registration.in_sync.len() < 2 {
                     continue;
                 }
-                for member in known.in_sync.iter().filter(|id| !image.is_active(**id)) {
+                for member in registration
+                    .in_sync
+                    .iter()
+                    .filter(|id| !image.is_active(**id))
+                {
                     violations.push(format!(
                         "ISR members are active: {}-{}: broker {} is fenced or stopping, and in \
                          the ISR {:?}",
-                        topic.name, partition.0, member.0, known.in_sync
+                        topic.name, partition.0, member.0, registration.in_sync
                     ));
                 }
             }
         }
     }
 }
-// RENAME all known registration

@@ -31,36 +31,36 @@ impl LastStableOffsetIsMonotonic {
         for node in &view.nodes {
             for replica in &node.replicas {
                 let partition = replica.name.partition;
-                let now = ReplicaOffsets {
+                let current = ReplicaOffsets {
                     incarnation: node.incarnation,
                     high_watermark: replica.high_watermark.0,
                     last_stable: replica.last_stable.0,
                     log_end: replica.log_end.0,
                 };
-                let place = (node.id, replica.topic_id, partition);
+                let key = (node.id, replica.topic_id, partition);
                 let before = self
                     .replicas
-                    .get(&place)
-                    .filter(|it| it.incarnation == now.incarnation);
+                    .get(&key)
+                    .filter(|it| it.incarnation == current.incarnation);
                 // The offset may decrease together with the high watermark when a replica is
                 // rebuilt. It may also decrease on truncation: the producer snapshot of a clean
                 // shutdown does not record which markers are committed, and truncating a marker
                 // reopens its transaction.
-                let goes_back = before.filter(|before| {
-                    now.last_stable < before.last_stable
-                        && now.high_watermark >= before.high_watermark
-                        && now.log_end >= before.log_end
+                let regressed_from = before.filter(|before| {
+                    current.last_stable < before.last_stable
+                        && current.high_watermark >= before.high_watermark
+                        && current.log_end >= before.log_end
                 });
-                if let Some(before) = goes_back
+                if let Some(before) = regressed_from
                     && !committed.is_unclean(replica.topic_id, partition)
                 {
                     violations.push(format!(
                         "the last stable offset never goes back: {} on broker {} had {}, and has \
                          {}",
-                        replica.name, node.id.0, before.last_stable, now.last_stable
+                        replica.name, node.id.0, before.last_stable, current.last_stable
                     ));
                 }
-                self.replicas.insert(place, now);
+                self.replicas.insert(key, current);
             }
         }
     }
@@ -73,16 +73,12 @@ pub fn open_transactions(view: &ClusterView<'_>) -> Vec<String> {
         let replicas = node.replicas.iter();
         replicas.filter(|replica| replica.isr_if_leader.is_some())
     });
-    let hidden = leaders.filter(|replica| replica.last_stable < replica.log_end);
+    let blocked = leaders.filter(|replica| replica.last_stable < replica.log_end);
     let line = |replica: &broker::ReplicaView| {
         format!(
             "{} has an open transaction from offset {} on, and ends at {}",
             replica.name, replica.last_stable, replica.log_end
         )
     };
-    hidden.map(line).collect()
+    blocked.map(line).collect()
 }
-// RENAME all place key
-// RENAME all goes_back regressed_from
-// RENAME all now current
-// RENAME all hidden blocked

@@ -30,8 +30,7 @@ pub(super) struct LogStartOffsetChecker {
     leaders: BTreeMap<PartitionId, Leadership>,
     /// Number of acknowledged deletions checked so far.
     checked_deletions: usize,
-    // RENAME newest newest_position
-    newest: Option<Position>,
+    newest_position: Option<Position>,
     retention: RetentionChecker,
 }
 
@@ -62,14 +61,14 @@ impl LogStartOffsetChecker {
     ) {
         // A restarted controller may have outdated metadata.
         let image = view.active_image();
-        let image = image.filter(|image| Some(image.position()) >= self.newest);
-        self.newest = image.map(Image::position).or(self.newest);
+        let image = image.filter(|image| Some(image.position()) >= self.newest_position);
+        self.newest_position = image.map(Image::position).or(self.newest_position);
         let mut replicas = std::mem::take(&mut self.replicas);
         for node in &view.nodes {
-            for (place, seen) in
+            for (partition_id, state) in
                 check_replicas(node, view, image, &mut replicas, committed, violations)
             {
-                self.replicas.insert((node.id, place), seen);
+                self.replicas.insert((node.id, partition_id), state);
             }
         }
         self.track_leaders(view, image);
@@ -87,16 +86,16 @@ impl LogStartOffsetChecker {
             return;
         };
         for topic in image.topics().iter() {
-            for (partition, known) in topic.partitions.iter() {
+            for (partition, registration) in topic.partitions.iter() {
                 let now = Leadership {
-                    leader: known.leader,
-                    epoch: known.leader_epoch,
+                    leader: registration.leader,
+                    epoch: registration.leader_epoch,
                     since: view.now,
                 };
-                let led = self.leaders.entry((topic.id, *partition));
-                let led = led.or_insert(Leadership { ..now });
-                if (led.leader, led.epoch) != (now.leader, now.epoch) {
-                    *led = now;
+                let leadership = self.leaders.entry((topic.id, *partition));
+                let leadership = leadership.or_insert(Leadership { ..now });
+                if (leadership.leader, leadership.epoch) != (now.leader, now.epoch) {
+                    *leadership = now;
                 }
             }
         }
@@ -117,23 +116,24 @@ impl LogStartOffsetChecker {
         let Some(topic) = image.and_then(|image| image.topic(name)) else {
             return;
         };
-        let place = (topic.id, partition);
-        let led = self.leaders.get(&place);
-        let counts = led
-            .is_some_and(|led| led.leader == deletion.broker && led.since < deletion.requested_at);
-        if !counts || committed.is_unclean(topic.id, partition) {
+        let partition_id = (topic.id, partition);
+        let leadership = self.leaders.get(&partition_id);
+        let applies = leadership.is_some_and(|leadership| {
+            leadership.leader == deletion.broker && leadership.since < deletion.requested_at
+        });
+        if !applies || committed.is_unclean(topic.id, partition) {
             return;
         }
         for node in &view.nodes {
-            let Some(seen) = self.replicas.get(&(node.id, place)) else {
+            let Some(state) = self.replicas.get(&(node.id, partition_id)) else {
                 continue;
             };
-            let was_there = seen.in_sync_since < Some(deletion.requested_at);
-            if seen.in_sync_since.is_some() && was_there && seen.start < deletion.below {
+            let was_in_sync = state.in_sync_since < Some(deletion.requested_at);
+            if state.in_sync_since.is_some() && was_in_sync && state.start < deletion.below {
                 violations.push(format!(
                     "an acknowledged deletion has reached the ISR: {name}-{} on broker {} starts \
                      at {}, and {deletion:?}",
-                    partition.0, node.id.0, seen.start
+                    partition.0, node.id.0, state.start
                 ));
             }
         }
@@ -149,25 +149,25 @@ fn check_replicas(
     committed: &CommittedNeverChanges,
     violations: &mut Vec<String>,
 ) -> Vec<(PartitionId, ReplicaState)> {
-    let mut all = Vec::new();
+    let mut states = Vec::new();
     for replica in &node.replicas {
         let (topic, partition) = (&replica.name.topic, replica.name.partition);
-        let place = (replica.topic_id, partition);
+        let partition_id = (replica.topic_id, partition);
         let start = replica.log_start.0;
-        let asked = view
+        let requested = view
             .deletions
             .highest_requested(topic.as_str(), partition.0);
-        if start > asked && !view.has_retention(topic.as_str()) {
+        if start > requested && !view.has_retention(topic.as_str()) {
             violations.push(format!(
                 "records are deleted only on request: {} on broker {} starts at {start}, but \
-                 deletion was requested only below {asked}",
+                 deletion was requested only below {requested}",
                 replica.name, node.id.0
             ));
         }
-        let before = previous.remove(&(node.id, place));
-        let before = before.filter(|seen| seen.incarnation == node.incarnation);
-        let held = before.as_ref().filter(|seen| !seen.is_empty);
-        let lowest = held.map_or(0, |seen| seen.start);
+        let before = previous.remove(&(node.id, partition_id));
+        let before = before.filter(|state| state.incarnation == node.incarnation);
+        let non_empty = before.as_ref().filter(|state| !state.is_empty);
+        let lowest = non_empty.map_or(0, |state| state.start);
         if start < lowest
             && !committed.is_unclean(replica.topic_id, partition)
             && !is_being_copied(node.disk, &replica.name.to_string())
@@ -178,25 +178,17 @@ fn check_replicas(
                 replica.name, node.id.0
             ));
         }
-        let known = image.and_then(|image| image.partition(place.0, partition));
-        let is_member = known.is_some_and(|known| known.in_sync.contains(&node.id));
-        let since = before.and_then(|seen| seen.in_sync_since);
-        let seen = ReplicaState {
+        let registration = image.and_then(|image| image.partition(partition_id.0, partition));
+        let is_member =
+            registration.is_some_and(|registration| registration.in_sync.contains(&node.id));
+        let since = before.and_then(|state| state.in_sync_since);
+        let state = ReplicaState {
             incarnation: node.incarnation,
             start,
             is_empty: replica.log_start == replica.log_end,
             in_sync_since: is_member.then(|| since.unwrap_or(view.now)),
         };
-        all.push((place, seen));
+        states.push((partition_id, state));
     }
-    all
+    states
 }
-// RENAME all place partition_id
-// RENAME all seen state
-// RENAME all known registration
-// RENAME all led leadership
-// RENAME all counts applies
-// RENAME all was_there was_in_sync
-// RENAME all asked requested
-// RENAME all held non_empty
-// RENAME all all states

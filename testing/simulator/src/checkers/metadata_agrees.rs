@@ -13,8 +13,7 @@ use super::ClusterView;
 pub(super) struct MetadataAgrees {
     records: BTreeMap<Position, Vec<Record>>,
     checked: BTreeSet<(Position, BrokerId)>,
-    // RENAME newest newest_position
-    newest: Option<Position>,
+    newest_position: Option<Position>,
     topics: BTreeSet<TopicId>,
     deleted: BTreeSet<TopicId>,
 }
@@ -31,11 +30,11 @@ impl MetadataAgrees {
                 continue;
             }
             let records = image.to_records();
-            let known = self
+            let expected = self
                 .records
                 .entry(position)
                 .or_insert_with(|| records.clone());
-            if *known != records {
+            if *expected != records {
                 violations.push(format!(
                     "metadata agrees: controller {} differs from another at {position:?}",
                     node.id.0
@@ -45,8 +44,8 @@ impl MetadataAgrees {
                 self.records.pop_first();
                 self.checked.pop_first();
             }
-            if Some(position) > self.newest {
-                self.newest = Some(position);
+            if Some(position) > self.newest_position {
+                self.newest_position = Some(position);
                 self.check_topics(image, violations);
             }
         }
@@ -63,4 +62,3 @@ impl MetadataAgrees {
         self.topics = topics;
     }
 }
-// RENAME all known expected

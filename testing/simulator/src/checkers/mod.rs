@@ -30,8 +30,8 @@ mod writes_resume;
 
 pub use acknowledged_never_lost::acknowledged_never_lost;
 pub(crate) use audit_log_matches_responses::AuditChecker;
-pub use cleaner_checkpoint_is_in_the_log::RECREATED;
-pub use compaction_keeps_latest::COMPACTED;
+pub use cleaner_checkpoint_is_in_the_log::RECREATED_COMPACTED_TOPIC;
+pub use compaction_keeps_latest::COMPACTED_TOPIC;
 pub use last_stable_offset_is_monotonic::open_transactions;
 pub use offsets_dense::offsets_dense;
 pub use reads_never_change::reads_never_change;
@@ -57,12 +57,12 @@ use recreated_topic_is_empty::RecreatedTopicIsEmpty;
 pub(crate) use replicas_serve_same_data::ReplicasServeSameData;
 
 use crate::WorkloadSummary;
-use crate::clients::TABLE;
+use crate::clients::TABLE_TOPIC;
 
 /// Returns whether a client topic is compacted. Replicas of such a topic are not byte-for-byte
 /// identical.
 fn is_compacted(topic: &str) -> bool {
-    [COMPACTED, TABLE, RECREATED].contains(&topic)
+    [COMPACTED_TOPIC, TABLE_TOPIC, RECREATED_COMPACTED_TOPIC].contains(&topic)
 }
 
 /// Runs all workload checkers and returns the violations.
@@ -96,19 +96,19 @@ impl ClusterChecker {
         if !self.violations.is_empty() {
             return;
         }
-        let found = &mut self.violations;
-        self.leaders.check(view, found);
-        self.metadata.check(view, found);
-        self.recreated.check(view, found);
-        self.quorum.check(view, found);
-        isr_members_are_active(view, found);
-        self.committed.check(view, found);
-        self.epochs.check(view, &self.committed, found);
-        self.compacted.check(view, &self.committed, found);
-        cleaner_checkpoint_is_in_the_log(view, &self.committed, found);
-        self.in_sync.check(view, &self.committed, found);
-        self.starts.check(view, &self.committed, found);
-        self.stable.check(view, &self.committed, found);
+        let violations = &mut self.violations;
+        self.leaders.check(view, violations);
+        self.metadata.check(view, violations);
+        self.recreated.check(view, violations);
+        self.quorum.check(view, violations);
+        isr_members_are_active(view, violations);
+        self.committed.check(view, violations);
+        self.epochs.check(view, &self.committed, violations);
+        self.compacted.check(view, &self.committed, violations);
+        cleaner_checkpoint_is_in_the_log(view, &self.committed, violations);
+        self.in_sync.check(view, &self.committed, violations);
+        self.starts.check(view, &self.committed, violations);
+        self.stable.check(view, &self.committed, violations);
     }
 
     #[must_use]
@@ -146,4 +146,3 @@ impl ClusterChecker {
         self.committed.records()
     }
 }
-// RENAME all found violations

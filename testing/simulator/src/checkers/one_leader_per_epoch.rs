@@ -15,18 +15,19 @@ pub(super) struct OneLeaderPerEpoch {
 
 impl OneLeaderPerEpoch {
     pub(super) fn check(&mut self, view: &ClusterView<'_>, violations: &mut Vec<String>) {
-        let mut see = |topic, name: &str, partition: PartitionIndex, epoch, leader: BrokerId| {
-            let known = *self
-                .leaders
-                .entry((topic, partition, epoch))
-                .or_insert(leader);
-            if known != leader {
-                violations.push(format!(
-                    "one leader per epoch: {name}-{} epoch {}: brokers {} and {} lead",
-                    partition.0, epoch.0, known.0, leader.0
-                ));
-            }
-        };
+        let mut record_leader =
+            |topic, name: &str, partition: PartitionIndex, epoch, leader: BrokerId| {
+                let known = *self
+                    .leaders
+                    .entry((topic, partition, epoch))
+                    .or_insert(leader);
+                if known != leader {
+                    violations.push(format!(
+                        "one leader per epoch: {name}-{} epoch {}: brokers {} and {} lead",
+                        partition.0, epoch.0, known.0, leader.0
+                    ));
+                }
+            };
         for node in &view.nodes {
             for replica in node
                 .replicas
@@ -34,7 +35,7 @@ impl OneLeaderPerEpoch {
                 .filter(|replica| replica.isr_if_leader.is_some())
             {
                 let name = &replica.name;
-                see(
+                record_leader(
                     replica.topic_id,
                     name.topic.as_str(),
                     name.partition,
@@ -46,7 +47,7 @@ impl OneLeaderPerEpoch {
                 for (partition, known) in topic.partitions.iter() {
                     if known.has_leader() {
                         let name = topic.name.as_str();
-                        see(topic.id, name, *partition, known.leader_epoch, known.leader);
+                        record_leader(topic.id, name, *partition, known.leader_epoch, known.leader);
                     }
                 }
             }
@@ -57,4 +58,3 @@ impl OneLeaderPerEpoch {
         self.leaders.len() as u64
     }
 }
-// RENAME all see record_leader

@@ -52,10 +52,10 @@ impl QuorumAgrees {
             let Some((epoch, voted)) = read_vote(node) else {
                 continue;
             };
-            let known = *self.votes.entry((node.id, epoch)).or_insert(voted);
-            if known != voted {
+            let previous = *self.votes.entry((node.id, epoch)).or_insert(voted);
+            if previous != voted {
                 violations.push(format!(
-                    "one vote per epoch: controller {} voted for {known} in epoch {epoch}, and \
+                    "one vote per epoch: controller {} voted for {previous} in epoch {epoch}, and \
                      then for {voted}",
                     node.id.0
                 ));
@@ -65,11 +65,11 @@ impl QuorumAgrees {
             let Some((epoch, Some(leader))) = node.quorum_leader else {
                 continue;
             };
-            let known = *self.leaders.entry(epoch).or_insert(leader);
-            if known != leader {
+            let previous = *self.leaders.entry(epoch).or_insert(leader);
+            if previous != leader {
                 violations.push(format!(
                     "one controller per epoch: {} and {} in epoch {}",
-                    known.0, leader.0, epoch.0
+                    previous.0, leader.0, epoch.0
                 ));
             }
         }
@@ -97,4 +97,3 @@ impl QuorumAgrees {
         }
     }
 }
-// RENAME all known previous

@@ -6,9 +6,9 @@ use crate::WorkloadSummary;
 #[must_use]
 pub fn reads_never_change(observed: &WorkloadSummary) -> Vec<String> {
     let mut violations = observed.contradictions.clone();
-    for (place, value) in &observed.read {
-        let (partition, offset) = place;
-        if observed.final_read.get(place) != Some(value) {
+    for (key, value) in &observed.read {
+        let (partition, offset) = key;
+        if observed.final_read.get(key) != Some(value) {
             violations.push(format!(
                 "partition {partition} offset {offset}: {value:?} was delivered, but is missing \
                  from the final read"
@@ -17,4 +17,3 @@ pub fn reads_never_change(observed: &WorkloadSummary) -> Vec<String> {
     }
     violations
 }
-// RENAME all place key

@@ -17,18 +17,18 @@ pub fn health_problems(view: &ClusterView<'_>) -> Vec<String> {
         }
     }
     for topic in image.topics().iter() {
-        for (partition, known) in topic.partitions.iter() {
+        for (partition, registration) in topic.partitions.iter() {
             let name = format!("{}-{}", topic.name, partition.0);
-            if !known.has_leader() {
+            if !registration.has_leader() {
                 violations.push(format!("{name} has no leader"));
             }
-            if known.in_sync.len() < known.replicas.len() {
+            if registration.in_sync.len() < registration.replicas.len() {
                 violations.push(format!(
                     "{name}: the ISR is {:?}, but the replicas are {:?}",
-                    known.in_sync, known.replicas
+                    registration.in_sync, registration.replicas
                 ));
             }
-            if known.is_reassigning() {
+            if registration.is_reassigning() {
                 violations.push(format!("{name} is being reassigned"));
             }
         }
@@ -58,9 +58,9 @@ pub fn replica_differences(view: &ClusterView<'_>) -> Vec<String> {
     let topics = image.topics().iter();
     // Group members keep writing to internal topics, and replicas of a compacted topic are cleaned
     // independently.
-    let is_same = |name: &str| !name.starts_with("__") && !super::is_compacted(name);
-    for topic in topics.filter(|topic| is_same(topic.name.as_str())) {
-        for (partition, known) in topic.partitions.iter() {
+    let is_comparable = |name: &str| !name.starts_with("__") && !super::is_compacted(name);
+    for topic in topics.filter(|topic| is_comparable(topic.name.as_str())) {
+        for (partition, registration) in topic.partitions.iter() {
             let name = TopicPartition {
                 topic: topic.name.clone(),
                 partition: *partition,
@@ -68,7 +68,7 @@ pub fn replica_differences(view: &ClusterView<'_>) -> Vec<String> {
             let replicas = view
                 .nodes
                 .iter()
-                .filter(|node| known.replicas.contains(&node.id));
+                .filter(|node| registration.replicas.contains(&node.id));
             // A restarted leader may have a lower log start offset than its followers.
             let starts = replicas
                 .clone()
@@ -80,11 +80,11 @@ pub fn replica_differences(view: &ClusterView<'_>) -> Vec<String> {
                 batches.retain(|batch| batch.base >= start);
                 match &first {
                     None => first = Some((node.id.0, batches)),
-                    Some((other, there)) if *there != batches => {
-                        let (here, end) = (batches.last(), there.last());
+                    Some((other, expected)) if *expected != batches => {
+                        let (last, end) = (batches.last(), expected.last());
                         violations.push(format!(
                             "replicas are equal: {name}: broker {other} ends with {end:?}, broker \
-                             {} with {here:?}",
+                             {} with {last:?}",
                             node.id.0
                         ));
                     }
@@ -95,7 +95,3 @@ pub fn replica_differences(view: &ClusterView<'_>) -> Vec<String> {
     }
     violations
 }
-// RENAME all known registration
-// RENAME all there expected
-// RENAME all here last
-// RENAME all is_same is_comparable

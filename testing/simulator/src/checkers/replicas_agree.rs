@@ -13,7 +13,9 @@ pub type Logs = BTreeMap<(i32, usize), Bytes>;
 pub fn replicas_agree(logs: &Logs, high_watermarks: &BTreeMap<i32, i64>) -> Vec<String> {
     let mut violations = Vec::new();
     for (&partition, &high_watermark) in high_watermarks {
-        let replicas = logs.iter().filter(|((of, _), _)| *of == partition);
+        let replicas = logs
+            .iter()
+            .filter(|((log_partition, _), _)| *log_partition == partition);
         let mut first: Option<(usize, Vec<Bytes>)> = None;
         for (&(_, node), log) in replicas {
             let (batches, end) = committed_batches(log.clone(), high_watermark);
@@ -60,4 +62,3 @@ fn first_difference(one: &[Bytes], other: &[Bytes]) -> Option<usize> {
     let differs = one.iter().zip(other).position(|(one, other)| one != other);
     differs.or_else(|| (one.len() != other.len()).then(|| one.len().min(other.len())))
 }
-// RENAME all of log_partition

@@ -12,17 +12,16 @@ use metadata::{Image, PartitionRegistration, Position};
 use types::{BrokerId, PartitionIndex};
 
 use super::ClusterView;
-use crate::clients::{IDLE_PARTITION, Scan, ScannedPartition, TABLE, TableHistory};
-use expectations::{Outcomes, check_aborted_values, check_markers, visible_records};
+use crate::clients::{IDLE_PARTITION, Scan, ScannedPartition, TABLE_TOPIC, TableHistory};
+use expectations::{ObservedOutcomes, check_aborted_values, check_markers, visible_records};
 
 #[derive(Debug, Default)]
 pub(crate) struct ReplicasServeSameData {
     /// Whether the plan allows acknowledged records to be lost.
     allows_loss: bool,
     has_wrong_clocks: bool,
-    outcomes: Outcomes,
-    // RENAME latest latest_scans
-    latest: BTreeMap<(ScannedPartition, BrokerId), Scan>,
+    outcomes: ObservedOutcomes,
+    latest_scans: BTreeMap<(ScannedPartition, BrokerId), Scan>,
     /// Replicas of the table topic that lost data and have not rejoined the ISR.
     recovering: BTreeSet<(i32, BrokerId)>,
     /// Partitions that are not checked, because a known limitation may have caused a replica to
@@ -74,7 +73,8 @@ impl ReplicasServeSameData {
                     "replicas serve the same data: {topic}-{index} on broker {broker} {violation}"
                 )
             })?;
-            self.latest.insert((scan.partition, scan.broker), scan);
+            self.latest_scans
+                .insert((scan.partition, scan.broker), scan);
         }
         Ok(())
     }
@@ -83,10 +83,12 @@ impl ReplicasServeSameData {
         check_markers(scan)?;
         // Only one transaction writes to this partition, so no later commit marker can make its
         // records visible.
-        if scan.partition == (TABLE, IDLE_PARTITION) {
+        if scan.partition == (TABLE_TOPIC, IDLE_PARTITION) {
             check_aborted_values(scan, history)?;
         }
-        if scan.partition.0 == TABLE && !self.allows_loss && !self.exempt.contains(&scan.partition)
+        if scan.partition.0 == TABLE_TOPIC
+            && !self.allows_loss
+            && !self.exempt.contains(&scan.partition)
         {
             self.outcomes.check_records(scan, history)?;
             self.outcomes.check_keys(scan, history)?;
@@ -99,7 +101,7 @@ impl ReplicasServeSameData {
     /// clock to detect this, and rebuilds the log only if two other replicas are in sync.
     fn update_exemptions(&mut self, view: &ClusterView<'_>, image: Option<&Image>) {
         for index in [0, IDLE_PARTITION] {
-            let partition = image.and_then(|image| registration(image, (TABLE, index)));
+            let partition = image.and_then(|image| registration(image, (TABLE_TOPIC, index)));
             for node in &view.nodes {
                 if node.has_lost_data {
                     self.recovering.insert((index, node.id));
@@ -111,7 +113,7 @@ impl ReplicasServeSameData {
                 let is_replica = partition.replicas.contains(&node.id);
                 let others = partition.in_sync.iter().filter(|id| **id != node.id);
                 if is_replica && (others.count() < 2 || self.has_wrong_clocks) {
-                    self.exempt.insert((TABLE, index));
+                    self.exempt.insert((TABLE_TOPIC, index));
                 }
                 if !node.has_lost_data && partition.in_sync.contains(&node.id) {
                     self.recovering.remove(&(index, node.id));
@@ -127,7 +129,7 @@ impl ReplicasServeSameData {
 
     /// Discards the stored scans, so that [`Self::differences`] compares only later ones.
     pub(crate) fn discard_scans(&mut self) {
-        self.latest.clear();
+        self.latest_scans.clear();
     }
 
     /// Compares the latest scans after all transactions have ended. Every replica must be readable
@@ -151,16 +153,15 @@ impl ReplicasServeSameData {
                 continue;
             };
             let scans = registration.replicas.iter();
-            let scans = scans.map(|id| (*id, self.latest.get(&(*partition, *id))));
-            let compared = compare(scans, leader.log_end.0);
+            let scans = scans.map(|id| (*id, self.latest_scans.get(&(*partition, *id))));
+            let compared = compare_scans(scans, leader.log_end.0);
             violations.extend(compared.err().map(|it| format!("{name} {it}")));
         }
         violations
     }
 }
 
-// RENAME compare compare_scans
-fn compare<'a>(
+fn compare_scans<'a>(
     scans: impl Iterator<Item = (BrokerId, Option<&'a Scan>)>,
     log_end: i64,
 ) -> Result<(), String> {

@@ -6,39 +6,37 @@ use environment::Lane;
 use environment_sim::{BlockingFlush, Simulation, Thread, Trigger};
 
 /// A flush that is still allowed on a request, timer or control thread.
-// RENAME Exception AllowedFlush
-struct Exception {
+struct AllowedFlush {
     applies: fn(&BlockingFlush) -> bool,
     /// File name suffixes, without `.tmp`. The exception also covers the parent directories.
     files: &'static [&'static str],
 }
 
-// RENAME EXCEPTIONS ALLOWED_FLUSHES
-const EXCEPTIONS: &[Exception] = &[
+const ALLOWED_FLUSHES: &[AllowedFlush] = &[
     // Startup: a broker saves its first registration before sending it, and has no clients yet.
-    Exception {
+    AllowedFlush {
         applies: |call| !is_controller(call),
         files: &[".highwater-asked"],
     },
     // A new log directory stores the cluster ID. This happens once.
-    Exception {
+    AllowedFlush {
         applies: |call| call.thread == Thread::Control,
         files: &["meta.properties"],
     },
     // On winning the first election of a cluster, a leader stores the cluster id before any record.
-    Exception {
+    AllowedFlush {
         applies: |call| is_controller(call) && call.trigger == Trigger::Response(Lane::Control),
         files: &["voter-state"],
     },
     // Startup: a sole voter elects itself, and stores its vote before it opens the epoch. Other
     // voters change their state only in response to a message.
-    Exception {
+    AllowedFlush {
         applies: |call| is_controller(call) && call.trigger == Trigger::Tick,
         files: &["quorum-state", "voter-state"],
     },
     // The first append creates a log. Its topic ID must be durable before any record, and the
     // checkpoints must not refer to an earlier log with the same name.
-    Exception {
+    AllowedFlush {
         applies: |call| call.created_directory,
         files: &[
             "partition.metadata",
@@ -47,7 +45,7 @@ const EXCEPTIONS: &[Exception] = &[
         ],
     },
     // A standby controller truncates the metadata log, or replaces it with the leader's snapshot.
-    Exception {
+    AllowedFlush {
         applies: |call| is_controller(call) && call.trigger == Trigger::Response(Lane::Metadata),
         files: &[
             ".log",
@@ -58,7 +56,7 @@ const EXCEPTIONS: &[Exception] = &[
     },
     // A follower marks its log as compacted before it first appends a fetch response with an offset
     // gap.
-    Exception {
+    AllowedFlush {
         applies: |call| {
             matches!(
                 call.trigger,
@@ -68,12 +66,12 @@ const EXCEPTIONS: &[Exception] = &[
         files: &["cleaner-offset-checkpoint"],
     },
     // Corruption: a corrupt range is recorded when it is found, and removed when it is deleted.
-    Exception {
+    AllowedFlush {
         applies: |_| true,
         files: &["damaged-ranges"],
     },
     // Corruption: a read rebuilds the malformed transaction index that it needs.
-    Exception {
+    AllowedFlush {
         applies: |call| !is_controller(call),
         files: &[".txnindex"],
     },
@@ -84,11 +82,10 @@ const EXCEPTIONS: &[Exception] = &[
 #[must_use]
 pub fn serving_threads_never_flush(simulation: &Simulation) -> Vec<String> {
     let calls = simulation.blocking_flushes().iter();
-    calls.filter_map(violation).collect()
+    calls.filter_map(find_violation).collect()
 }
 
-// RENAME violation find_violation
-fn violation(call: &BlockingFlush) -> Option<String> {
+fn find_violation(call: &BlockingFlush) -> Option<String> {
     let BlockingFlush {
         node,
         thread,
@@ -99,7 +96,7 @@ fn violation(call: &BlockingFlush) -> Option<String> {
     if !matches!(thread, Thread::Request | Thread::Timer | Thread::Control) {
         return None;
     }
-    let files = paths.iter().filter(|path| is_excepted(call, path));
+    let files = paths.iter().filter(|path| is_allowed(call, path));
     let excepted: Vec<_> = files
         .flat_map(|file| Path::new(file).ancestors().take(2))
         .collect();
@@ -122,10 +119,9 @@ fn is_prerequisite(path: &Path, excepted: &[&Path]) -> bool {
     is_partition && excepted.contains(&checkpoint.as_path())
 }
 
-// RENAME is_excepted is_allowed
-fn is_excepted(call: &BlockingFlush, path: &str) -> bool {
+fn is_allowed(call: &BlockingFlush, path: &str) -> bool {
     let path = path.strip_suffix(".tmp").unwrap_or(path);
-    let exceptions = EXCEPTIONS.iter().filter(|it| (it.applies)(call));
+    let exceptions = ALLOWED_FLUSHES.iter().filter(|it| (it.applies)(call));
     exceptions
         .flat_map(|it| it.files)
         .any(|file| path.ends_with(file))
@@ -147,7 +143,7 @@ mod tests {
             paths: paths.iter().map(ToString::to_string).collect(),
             created_directory,
         };
-        violation(&call).is_some()
+        find_violation(&call).is_some()
     }
 
     #[test]

@@ -18,9 +18,9 @@ use types::{
     BrokerId, ControllerEpoch, IncarnationId, Instant, Timestamp, TopicId, TopicPartition,
 };
 
-use super::COMPACTED;
+use super::COMPACTED_TOPIC;
 use crate::clients::Deletions;
-use crate::histories::{RETAINED, Retention};
+use crate::histories::{RETENTION_TOPIC, Retention};
 
 /// The header fields that identify a batch.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -60,8 +60,7 @@ pub struct NodeView<'a> {
     /// Whether the disk has lost data since the broker last registered.
     pub has_lost_data: bool,
     /// Whether the offsets topic is being compacted in this history.
-    // RENAME compacts_groups compacts_offsets_topic
-    pub compacts_groups: bool,
+    pub compacts_offsets_topic: bool,
 }
 
 /// The state of the cluster at one instant.
@@ -73,20 +72,16 @@ pub struct ClusterView<'a> {
     /// The true wall-clock time.
     pub wall: Timestamp,
     /// The largest amount by which any node's wall clock has been ahead of the true time.
-    // RENAME clocks_ahead max_clock_skew
-    pub clocks_ahead: Duration,
+    pub max_clock_skew: Duration,
     /// The record deletions that clients have requested.
     pub deletions: Deletions,
     /// The retention limits, if the history has a topic with retention.
     pub retention: Option<Retention>,
 }
 
-// RENAME DATA DATA_DIR
-const DATA: &str = "/data";
-// RENAME GROUPS OFFSETS_TOPIC
-const GROUPS: &str = CONSUMER_OFFSETS;
-// RENAME TRANSACTIONS TRANSACTION_STATE_TOPIC
-const TRANSACTIONS: &str = TRANSACTION_STATE;
+const DATA_DIR: &str = "/data";
+const OFFSETS_TOPIC: &str = CONSUMER_OFFSETS;
+const TRANSACTION_STATE_TOPIC: &str = TRANSACTION_STATE;
 
 /// A cache of the batch headers on one node's disk, so that each check parses only the bytes that
 /// changed.
@@ -99,67 +94,67 @@ impl NodeView<'_> {
     /// Returns all batches of a replica's log on disk.
     #[must_use]
     pub fn batches(&self, name: &TopicPartition) -> Rc<[BatchSummary]> {
-        let seen = |(known, _): &&(TopicPartition, Rc<[BatchSummary]>)| known == name;
-        if let Some((_, batches)) = self.batch_cache.borrow().iter().find(seen) {
+        let has_name = |(cached, _): &&(TopicPartition, Rc<[BatchSummary]>)| cached == name;
+        if let Some((_, batches)) = self.batch_cache.borrow().iter().find(has_name) {
             return Rc::clone(batches);
         }
         let batches: Rc<[BatchSummary]> = self.read_batches(name).into();
-        let looked_at = (name.clone(), Rc::clone(&batches));
-        self.batch_cache.borrow_mut().push(looked_at);
+        let entry = (name.clone(), Rc::clone(&batches));
+        self.batch_cache.borrow_mut().push(entry);
         batches
     }
 
     fn read_batches(&self, name: &TopicPartition) -> Vec<BatchSummary> {
-        let directory = Path::new(DATA).join(name.to_string());
+        let directory = Path::new(DATA_DIR).join(name.to_string());
         let mut segments = self
             .segment_cache
             .segments
             .lock()
             .unwrap_or_else(PoisonError::into_inner);
-        let mut found = Vec::new();
+        let mut batches = Vec::new();
         let mut next = i64::MAX;
-        let damaged = self.corrupt_ranges(name);
+        let corrupt = self.corrupt_ranges(name);
         for entry in self.disk.list(&directory).unwrap_or_default().iter().rev() {
             let Some(Ok(base)) = entry.name.strip_suffix(".log").map(str::parse) else {
                 continue;
             };
             let path = directory.join(&entry.name);
-            let known = segments.entry(path.clone()).or_default();
+            let cached = segments.entry(path.clone()).or_default();
             self.disk.inspect_changes(&path, |from, bytes| {
-                parse_changed_batches(known, from, bytes)
+                parse_changed_batches(cached, from, bytes)
             });
             // Truncation inside a corrupt range keeps the whole range, and the log continues in the
             // next segment.
-            let is_cut = |(at, mark): &(usize, BatchSummary)| {
-                mark.base >= next
-                    && damaged
+            let is_truncated = |(at, summary): &(usize, BatchSummary)| {
+                summary.base >= next
+                    && corrupt
                         .iter()
                         .any(|(segment, bytes)| *segment == base && bytes.contains(at))
             };
-            found.extend(
-                known
+            batches.extend(
+                cached
                     .iter()
                     .rev()
-                    .filter(|mark| !is_cut(mark))
-                    .map(|(_, mark)| *mark),
+                    .filter(|summary| !is_truncated(summary))
+                    .map(|(_, summary)| *summary),
             );
             next = base;
         }
-        found.reverse();
+        batches.reverse();
         let topic = name.topic.as_str();
-        let is_compacted = super::is_compacted(topic) || topic == TRANSACTIONS;
-        if is_compacted || (self.compacts_groups && topic == GROUPS) {
+        let is_compacted = super::is_compacted(topic) || topic == TRANSACTION_STATE_TOPIC;
+        if is_compacted || (self.compacts_offsets_topic && topic == OFFSETS_TOPIC) {
             // Compaction may remove records from a batch, but preserves its offsets.
-            for mark in &mut found {
-                (mark.crc, mark.bytes, mark.max_timestamp) = (0, 0, Timestamp::NONE);
+            for summary in &mut batches {
+                (summary.crc, summary.bytes, summary.max_timestamp) = (0, 0, Timestamp::NONE);
             }
         }
-        found
+        batches
     }
 
     /// Returns the known corrupt byte ranges, each with the base offset of its segment.
     fn corrupt_ranges(&self, name: &TopicPartition) -> Vec<(i64, Range<usize>)> {
-        let path = Path::new(DATA)
+        let path = Path::new(DATA_DIR)
             .join(name.to_string())
             .join("damaged-ranges");
         let range = |line: &str| {
@@ -181,7 +176,7 @@ impl NodeView<'_> {
     /// checkpointed log start offset is used.
     #[must_use]
     pub fn log_end_offset(&self, name: &TopicPartition, batches: &[BatchSummary]) -> i64 {
-        let directory = Path::new(DATA).join(name.to_string());
+        let directory = Path::new(DATA_DIR).join(name.to_string());
         let entries = self.disk.list(&directory).unwrap_or_default();
         let base = |name: &str| name.strip_suffix(".log")?.parse().ok();
         let bases = entries.iter().filter_map(|entry| base(&entry.name));
@@ -191,7 +186,7 @@ impl NodeView<'_> {
     }
 
     fn checkpointed_start(&self, name: &TopicPartition) -> Option<i64> {
-        let path = Path::new(DATA).join("log-start-offset-checkpoint");
+        let path = Path::new(DATA_DIR).join("log-start-offset-checkpoint");
         let before = format!("{} {} ", name.topic, name.partition.0);
         let start_in = |bytes: &[u8]| {
             let text = std::str::from_utf8(bytes).ok()?;
@@ -204,23 +199,23 @@ impl NodeView<'_> {
     /// Returns the replica of a partition, if the node hosts it.
     #[must_use]
     pub fn replica(&self, topic: TopicId, name: &TopicPartition) -> Option<&ReplicaView> {
-        let is_it = |it: &&ReplicaView| it.topic_id == topic && it.name == *name;
-        self.replicas.iter().find(is_it)
+        let is_match = |it: &&ReplicaView| it.topic_id == topic && it.name == *name;
+        self.replicas.iter().find(is_match)
     }
 }
 
 /// Returns whether the log of a partition was emptied and has not been copied completely yet.
 pub(crate) fn is_being_copied(disk: &SimDisk, partition: &str) -> bool {
-    disk.exists(&Path::new(DATA).join(partition).join("incomplete-copy"))
+    disk.exists(&Path::new(DATA_DIR).join(partition).join("incomplete-copy"))
 }
 
 /// Reparses a segment that changed from byte `from` onward, and updates its cached batches. Stops
 /// at the first invalid batch.
-fn parse_changed_batches(known: &mut Vec<(usize, BatchSummary)>, from: usize, bytes: &[u8]) {
+fn parse_changed_batches(cached: &mut Vec<(usize, BatchSummary)>, from: usize, bytes: &[u8]) {
     // Only start positions are compared, so the last batch before the change is parsed again.
-    let keep = known.partition_point(|(position, _)| *position < from);
-    known.truncate(keep.saturating_sub(1));
-    let mut position = match known.pop() {
+    let keep = cached.partition_point(|(position, _)| *position < from);
+    cached.truncate(keep.saturating_sub(1));
+    let mut position = match cached.pop() {
         Some((position, _)) => position,
         None => 0,
     };
@@ -233,11 +228,11 @@ fn parse_changed_batches(known: &mut Vec<(usize, BatchSummary)>, from: usize, by
         };
         let (size, end) = (header.size_in_bytes(), header.next_offset().0);
         let base = header.base_offset.0;
-        let follows = known.last().is_none_or(|(_, last)| last.end <= base);
+        let follows = cached.last().is_none_or(|(_, last)| last.end <= base);
         if size > rest.len() || size < HEADER_LEN || !follows {
             return;
         }
-        let mark = BatchSummary {
+        let summary = BatchSummary {
             base,
             end,
             epoch: header.leader_epoch.0,
@@ -245,7 +240,7 @@ fn parse_changed_batches(known: &mut Vec<(usize, BatchSummary)>, from: usize, by
             bytes: size,
             max_timestamp: header.max_timestamp,
         };
-        known.push((position, mark));
+        cached.push((position, summary));
         position += size;
     }
 }
@@ -255,8 +250,9 @@ impl ClusterView<'_> {
     #[must_use]
     pub fn has_retention(&self, topic: &str) -> bool {
         let retention = self.retention.as_ref();
-        retention
-            .is_some_and(|it| topic == RETAINED || (it.applies_to_compacted && topic == COMPACTED))
+        retention.is_some_and(|it| {
+            topic == RETENTION_TOPIC || (it.applies_to_compacted && topic == COMPACTED_TOPIC)
+        })
     }
 
     /// Returns the active controller's image, which contains all committed metadata. Returns `None`
@@ -279,11 +275,3 @@ impl ClusterView<'_> {
         images.max_by_key(|image| image.position())
     }
 }
-// RENAME all known cached
-// RENAME all seen has_name
-// RENAME all looked_at entry
-// RENAME all found batches
-// RENAME all damaged corrupt
-// RENAME all is_cut is_truncated
-// RENAME all mark summary
-// RENAME all is_it is_match

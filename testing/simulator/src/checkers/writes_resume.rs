@@ -45,7 +45,6 @@ pub(crate) struct Impairments(pub(crate) Vec<Impairment>);
 
 impl Impairments {
     /// Returns the partitions that have a healthy majority.
-    // RENAME local place partition
     pub(crate) fn available_partitions(&self, topology: &Topology) -> Vec<PartitionKey> {
         let has_majority = |replicas: &[usize]| {
             (0..1_u32 << topology.nodes).any(|set| {
@@ -63,7 +62,7 @@ impl Impairments {
         };
         let partitions = topology.replicas.iter();
         let available = partitions.filter(|(_, replicas)| has_majority(replicas));
-        available.map(|(place, _)| place.clone()).collect()
+        available.map(|(partition, _)| partition.clone()).collect()
     }
 }
 
@@ -79,7 +78,6 @@ pub(crate) struct WritesResume {
 impl WritesResume {
     /// Checks the partitions that had a healthy majority from `start` to `end`, and returns the
     /// violations.
-    // RENAME local place partition
     pub(crate) fn check(
         &mut self,
         (start, end): (Instant, Instant),
@@ -87,10 +85,10 @@ impl WritesResume {
         waits: &BTreeMap<PartitionKey, Vec<WriteWait>>,
     ) -> Vec<String> {
         let mut violations = Vec::new();
-        for place in available {
-            let name = format!("writes resume: {}-{}", place.0, place.1);
+        for partition in available {
+            let name = format!("writes resume: {}-{}", partition.0, partition.1);
             let overlap = |wait: &WriteWait| wait.until.min(end).since(wait.since.max(start));
-            let waits = waits.get(place).into_iter().flatten();
+            let waits = waits.get(partition).into_iter().flatten();
             let in_period = waits.filter(|wait| wait.until >= start && wait.since <= end);
             let longest = in_period.max_by_key(|wait| overlap(wait));
             let is_conclusive = end.since(start) > WAIT_MAX;
@@ -123,8 +121,7 @@ mod tests {
     use super::Impairment::{Link, Node};
     use super::*;
 
-    // RENAME place test_partition
-    fn place() -> PartitionKey {
+    fn test_partition() -> PartitionKey {
         ("t".into(), 0)
     }
 
@@ -148,7 +145,7 @@ mod tests {
             let topology = Topology {
                 nodes: 5,
                 voters,
-                replicas: BTreeMap::from([(place(), vec![2, 3, 4])]),
+                replicas: BTreeMap::from([(test_partition(), vec![2, 3, 4])]),
             };
             let impairments = Impairments(impairments);
             let available = impairments.available_partitions(&topology);
@@ -171,9 +168,9 @@ mod tests {
             // The client stopped before the period began.
             (at(5), at(6), 1),
         ] {
-            let waits = BTreeMap::from([(place(), vec![WriteWait { since, until }])]);
+            let waits = BTreeMap::from([(test_partition(), vec![WriteWait { since, until }])]);
             let mut checker = WritesResume::default();
-            let found = checker.check((at(20), at(40)), &[place()], &waits);
+            let found = checker.check((at(20), at(40)), &[test_partition()], &waits);
             assert_eq!(
                 (found.len(), checker.conclusive_checks),
                 (violations, 1),

@@ -7,7 +7,7 @@ use metadata::records::AccessControlEntryRecord;
 use protocol::messages::create_acls::{AclCreation, CreateAclsRequest};
 use protocol::messages::delete_acls::{DeleteAclsFilter, DeleteAclsRequest};
 
-use super::GUARDED;
+use super::PROTECTED_TOPIC;
 use super::wire::encode;
 
 /// The principal of clients in plans with authentication.
@@ -32,7 +32,7 @@ impl Acl {
     /// Allows everyone to write to the guarded topic.
     pub(crate) const ALLOW_WRITE: Self = Self {
         resource_type: ResourceType::Topic,
-        name: GUARDED,
+        name: PROTECTED_TOPIC,
         pattern: PatternType::Literal,
         principal: "User:*",
         operation: Operation::Write,
@@ -48,8 +48,7 @@ impl Acl {
 
     /// A placeholder ACL. Without it, `allow.everyone.if.no.acl.found` would open the protected
     /// topic to everyone once its other ACLs are deleted.
-    // RENAME GUARD PLACEHOLDER
-    pub(crate) const GUARD: Self = Self {
+    pub(crate) const PLACEHOLDER: Self = Self {
         principal: "User:somebody",
         operation: Operation::Read,
         ..Self::ALLOW_WRITE
@@ -57,8 +56,7 @@ impl Acl {
 
     /// Returns ACLs that restrict the brokers to `ClusterAction`. Once a resource has an ACL for
     /// the clients, `allow.everyone.if.no.acl.found` no longer grants the brokers access to it.
-    // RENAME restricting_brokers broker_restrictions
-    pub(crate) fn restricting_brokers() -> Vec<Self> {
+    pub(crate) fn broker_restrictions() -> Vec<Self> {
         let for_clients = |resource_type, name, pattern| Self {
             resource_type,
             name,

@@ -29,7 +29,7 @@ use protocol::{ApiKey, ErrorCode};
 
 use super::wire::{check_error_code, decode, encode, missing_field};
 use super::{Acl, ClientRequest, Context, Failure, PartitionKey, Task, TaskAction, acls};
-use crate::audit_log::{Conclusion, Subject, next_sequence};
+use crate::audit_log::{AuditSubject, RequestOutcome, next_sequence};
 
 /// An administrative operation.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -72,8 +72,7 @@ pub(super) struct Admin {
     operations: VecDeque<AdminOperation>,
     attempts: u32,
     /// The audit sequence number at which the latest request was sent.
-    // RENAME sent sent_sequence
-    sent: u64,
+    sent_sequence: u64,
 }
 
 const SCRAM_USER: &str = "auditor";
@@ -81,11 +80,11 @@ const ATTEMPTS_MAX: u32 = 200;
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 
 impl Admin {
-    pub(super) fn new(wishes: impl IntoIterator<Item = AdminOperation>) -> Self {
+    pub(super) fn new(operations: impl IntoIterator<Item = AdminOperation>) -> Self {
         Self {
-            operations: wishes.into_iter().collect(),
+            operations: operations.into_iter().collect(),
             attempts: 0,
-            sent: 0,
+            sent_sequence: 0,
         }
     }
 }
@@ -120,14 +119,14 @@ impl AdminOperation {
                 ..CreatePartitionsRequest::default()
             }),
             Self::Reassign {
-                partition: place,
+                partition,
                 replicas,
             } => encode(&AlterPartitionReassignmentsRequest {
                 timeout_ms: 2000,
                 topics: vec![ReassignableTopic {
-                    name: (&*place.0).into(),
+                    name: (&*partition.0).into(),
                     partitions: vec![ReassignablePartition {
-                        partition_index: place.1,
+                        partition_index: partition.1,
                         replicas: replicas.clone(),
                     }],
                 }],
@@ -154,16 +153,18 @@ impl AdminOperation {
     }
 
     /// Returns the resources that the request accesses, described as in the audit log.
-    fn audit_subjects(&self) -> Vec<Subject> {
-        let on_topic = |api, action, topic| Subject::new(api, Resource::topic(topic), Some(action));
-        let on_cluster = |api| Subject::new(api, Resource::CLUSTER, None);
+    fn audit_subjects(&self) -> Vec<AuditSubject> {
+        let on_topic =
+            |api, action, topic| AuditSubject::new(api, Resource::topic(topic), Some(action));
+        let on_cluster = |api| AuditSubject::new(api, Resource::CLUSTER, None);
         vec![match self {
             Self::CreateAcls(acls) => {
-                let subject = |acl: &Acl| Subject::for_acl(ApiKey::CreateAcls, "create_acl", *acl);
+                let subject =
+                    |acl: &Acl| AuditSubject::for_acl(ApiKey::CreateAcls, "create_acl", *acl);
                 return acls.iter().map(subject).collect();
             }
-            Self::DeleteAcl(acl) => Subject::for_acl(ApiKey::DeleteAcls, "delete_acl", *acl),
-            Self::SetCredential => Subject::new(
+            Self::DeleteAcl(acl) => AuditSubject::for_acl(ApiKey::DeleteAcls, "delete_acl", *acl),
+            Self::SetCredential => AuditSubject::new(
                 ApiKey::AlterUserScramCredentials,
                 Resource::user(SCRAM_USER),
                 Some("set_credential"),
@@ -185,7 +186,7 @@ impl AdminOperation {
 
     /// Decodes the response. Success proves that the metadata changed only if the request is not
     /// idempotent.
-    fn decode_outcome(&self, response: Bytes) -> Result<Conclusion, Failure> {
+    fn decode_outcome(&self, response: Bytes) -> Result<RequestOutcome, Failure> {
         let mut is_change = matches!(
             self,
             Self::CreateTopic { .. }
@@ -241,9 +242,9 @@ impl AdminOperation {
         };
         check_error_code(code.ok_or_else(|| missing_field("result"))?)?;
         Ok(if is_change {
-            Conclusion::Changed
+            RequestOutcome::Changed
         } else {
-            Conclusion::Succeeded
+            RequestOutcome::Succeeded
         })
     }
 }
@@ -306,19 +307,19 @@ fn is_retriable(failure: &Failure) -> bool {
 
 impl Task for Admin {
     fn next_action(&mut self, context: &mut Context<'_>) -> TaskAction {
-        let wish = self
+        let operation = self
             .operations
             .front()
             .filter(|_| self.attempts <= ATTEMPTS_MAX);
-        let Some(wish) = wish else {
+        let Some(operation) = operation else {
             context.shared.unfinished -= 1;
             return TaskAction::Done;
         };
         self.attempts += 1;
-        self.sent = next_sequence();
+        self.sent_sequence = next_sequence();
         TaskAction::Send(ClientRequest {
-            to: context.shared.any_broker(context.random),
-            frame: wish.request(),
+            to: context.shared.random_broker(context.random),
+            frame: operation.request(),
             timeout: REQUEST_TIMEOUT,
         })
     }
@@ -328,29 +329,29 @@ impl Task for Admin {
         context: &mut Context<'_>,
         outcome: Result<Bytes, CallError>,
     ) -> Duration {
-        let Some(wish) = self.operations.front() else {
+        let Some(operation) = self.operations.front() else {
             return Duration::ZERO;
         };
         let outcome = outcome.map_err(Failure::Call);
-        let outcome = outcome.and_then(|answer| wish.decode_outcome(answer));
+        let outcome = outcome.and_then(|response| operation.decode_outcome(response));
         let conclusion = match outcome {
             Ok(conclusion) => conclusion,
-            Err(Failure::Code(error)) => Conclusion::from_error(error),
-            Err(_) => Conclusion::Unknown,
+            Err(Failure::Code(error)) => RequestOutcome::from_error(error),
+            Err(_) => RequestOutcome::Unknown,
         };
-        for subject in wish.audit_subjects() {
+        for subject in operation.audit_subjects() {
             context
                 .shared
-                .record_audited(subject, self.sent, conclusion);
+                .record_audited(subject, self.sent_sequence, conclusion);
         }
-        let is_settled = match outcome {
+        let is_finished = match outcome {
             Ok(_) => true,
             Err(failure) => {
                 context.shared.record_failure("admin", &failure);
                 !is_retriable(&failure)
             }
         };
-        if is_settled {
+        if is_finished {
             self.operations.pop_front();
             self.attempts = 0;
         }
@@ -358,8 +359,3 @@ impl Task for Admin {
         Duration::from_millis(100)
     }
 }
-// RENAME all wish operation
-// RENAME all wishes operations
-// RENAME all answer response
-// RENAME all place partition
-// RENAME all is_settled is_finished

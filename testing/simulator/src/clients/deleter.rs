@@ -34,12 +34,11 @@ pub struct Deletions {
 impl Deletions {
     /// Returns the highest offset in a deletion request for a partition, or 0.
     #[must_use]
-    // RENAME local place key
     pub fn highest_requested(&self, topic: &str, partition: i32) -> i64 {
-        let of = |(place, below): (&PartitionKey, &i64)| {
-            (&*place.0 == topic && place.1 == partition).then_some(*below)
+        let offset_if_match = |(key, below): (&PartitionKey, &i64)| {
+            (&*key.0 == topic && key.1 == partition).then_some(*below)
         };
-        self.requested.iter().find_map(of).unwrap_or(0)
+        self.requested.iter().find_map(offset_if_match).unwrap_or(0)
     }
 }
 
@@ -49,8 +48,7 @@ pub(super) struct Deleter {
     name: Arc<str>,
     partition: PartitionKey,
     /// The percentage to delete, or `None` for a random percentage.
-    // RENAME share percent
-    share: Option<u8>,
+    percent: Option<u8>,
     below: Option<i64>,
     last_request: Option<(BrokerId, Instant)>,
     op: u64,
@@ -64,11 +62,11 @@ const TIMEOUT_MS: i32 = 2_000;
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(3);
 
 impl Deleter {
-    pub(super) fn new(place: PartitionKey, share: Option<u8>) -> Self {
+    pub(super) fn new(partition: PartitionKey, percent: Option<u8>) -> Self {
         Self {
-            name: format!("deleter-{}-{}", place.0, place.1).into(),
-            partition: place,
-            share,
+            name: format!("deleter-{}-{}", partition.0, partition.1).into(),
+            partition,
+            percent,
             below: None,
             last_request: None,
             op: 0,
@@ -85,24 +83,23 @@ impl Deleter {
         };
         self.op = context.recorder.invoke(now, &self.name, operation);
         self.last_request = Some((leader, now));
-        let asked = &mut context.shared.deletions.requested;
-        let highest = asked.entry(self.partition.clone()).or_default();
+        let requested = &mut context.shared.deletions.requested;
+        let highest = requested.entry(self.partition.clone()).or_default();
         *highest = below.max(*highest);
     }
 
     /// Chooses the deletion offset. It is chosen once, so that retries after a lost response repeat
     /// it.
-    // RENAME on_end on_end_offset
-    fn on_end(&mut self, context: &mut Context<'_>, end: i64) {
-        let share = self.share.map_or_else(
+    fn on_end_offset(&mut self, context: &mut Context<'_>, end: i64) {
+        let percent = self.percent.map_or_else(
             || i64::try_from(context.random.below(101)).unwrap_or(0),
             i64::from,
         );
-        self.below = Some(end * share / 100);
+        self.below = Some(end * percent / 100);
     }
 
     fn on_deleted(&mut self, context: &mut Context<'_>, below: i64, log_start: i64) {
-        let Some((by, asked_at)) = self.last_request else {
+        let Some((broker, requested_at)) = self.last_request else {
             return;
         };
         let now = context.now.instant;
@@ -111,8 +108,8 @@ impl Deleter {
         context.shared.deletions.acknowledged.push(Deletion {
             partition: self.partition.clone(),
             below,
-            broker: by,
-            requested_at: asked_at,
+            broker,
+            requested_at,
         });
         self.attempts = ATTEMPTS_MAX;
     }
@@ -152,7 +149,7 @@ impl Task for Deleter {
         let result = match self.below {
             None => outcome
                 .and_then(wire::decode_list_offsets)
-                .map(|end| self.on_end(context, end)),
+                .map(|end| self.on_end_offset(context, end)),
             Some(below) => outcome
                 .and_then(wire::decode_delete_records)
                 .map(|log_start| self.on_deleted(context, below, log_start)),
@@ -161,18 +158,11 @@ impl Task for Deleter {
             context.shared.record_failure("deleter", &failure);
             if self.below.is_some() {
                 let now = context.now.instant;
-                let why = failure.to_string();
-                context.recorder.info(now, &self.name, self.op, why);
+                let reason = failure.to_string();
+                context.recorder.info(now, &self.name, self.op, reason);
             }
             return RETRY_BACKOFF;
         }
         Duration::ZERO
     }
 }
-// RENAME all place partition
-// RENAME all share percent
-// RENAME all asked requested
-// RENAME all by broker
-// RENAME all asked_at requested_at
-// RENAME all why reason
-// RENAME all of offset_if_match

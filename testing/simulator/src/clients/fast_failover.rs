@@ -112,12 +112,8 @@ impl Task for FastFailoverProducer {
         };
         self.is_connected &= self.leader.replace(to) == Some(to);
         if !self.is_connected {
-            let (frame, patience) = (wire::api_versions(), SHORT_TIMEOUT);
-            return TaskAction::Send(ClientRequest {
-                to,
-                frame,
-                timeout: patience,
-            });
+            let (frame, timeout) = (wire::api_versions(), SHORT_TIMEOUT);
+            return TaskAction::Send(ClientRequest { to, frame, timeout });
         }
         match (
             self.producer.next_action(context),
@@ -128,7 +124,7 @@ impl Task for FastFailoverProducer {
                 frame: wire::produce_with_timeout(&self.partition, -1, batch, BROKER_TIMEOUT_MS),
                 timeout: CLIENT_TIMEOUT,
             }),
-            (turn, _) => turn,
+            (action, _) => action,
         }
     }
 
@@ -155,5 +151,3 @@ impl Task for FastFailoverProducer {
         self.current_leader(shared) != self.leader
     }
 }
-// RENAME all patience timeout
-// RENAME all turn action

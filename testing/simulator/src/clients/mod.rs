@@ -28,7 +28,7 @@ use environment_sim::Random;
 use protocol::{ApiKey, ErrorCode};
 use types::{BrokerId, Instant, Now};
 
-use crate::audit_log::{AuditedRequest, Conclusion, Subject, next_sequence};
+use crate::audit_log::{AuditSubject, AuditedRequest, RequestOutcome, next_sequence};
 
 pub use acls::Acl;
 pub(crate) use acls::CLIENT_PRINCIPAL;
@@ -39,7 +39,7 @@ pub use deleter::{Deletion, Deletions};
 pub(crate) use fast_failover::WriteWait;
 use fast_failover::{FastFailoverProducer, MetadataRefresher};
 pub use groups::{GroupSettings, GroupSummary, GroupWorkload};
-pub use permission_probe::{AppliedPermission, GUARDED};
+pub use permission_probe::{AppliedPermission, PROTECTED_TOPIC};
 use permission_probe::{PermissionChecker, PermissionProbe};
 use producer::Producer;
 pub use producer::ProducerSettings;
@@ -47,8 +47,8 @@ use reader::{FinalReader, Reader};
 pub use recorder::Recorder;
 pub(crate) use transactions::{Content, Scan, TableHistory, TransactionOutcome, TransactionStatus};
 pub use transactions::{
-    IDLE_PARTITION, LEDGER, LEDGER_PARTITIONS, ReplicaReaderSettings, ScannedPartition, Script,
-    TABLE, TABLE_PARTITIONS, TransactionalProducerSettings,
+    IDLE_PARTITION, LEDGER_PARTITIONS, LEDGER_TOPIC, ReplicaReaderSettings, ScannedPartition,
+    Script, TABLE_PARTITIONS, TABLE_TOPIC, TransactionalProducerSettings,
 };
 #[cfg(test)]
 pub(crate) use transactions::{KeyedRecord, LogEntry};
@@ -169,35 +169,33 @@ pub(crate) struct SharedState {
 }
 
 impl SharedState {
-    pub(crate) fn leader(&self, place: &PartitionKey) -> Option<Leader> {
-        self.leaders.get(place).copied()
+    pub(crate) fn leader(&self, partition: &PartitionKey) -> Option<Leader> {
+        self.leaders.get(partition).copied()
     }
 
     /// Updates the leader cache, ignoring older epochs (KIP-320). A broker that is partitioned from
     /// the controllers returns stale metadata.
     fn update_leaders(&mut self, leaders: BTreeMap<PartitionKey, Leader>) {
-        for (place, leader) in leaders {
-            let known = self.leaders.entry(place).or_insert(leader);
-            if leader.epoch >= known.epoch {
-                *known = leader;
+        for (partition, leader) in leaders {
+            let cached = self.leaders.entry(partition).or_insert(leader);
+            if leader.epoch >= cached.epoch {
+                *cached = leader;
             }
         }
     }
 
-    // RENAME any_broker random_broker
-    // RENAME local place index
-    pub(crate) fn any_broker(&self, random: &mut Random) -> BrokerId {
-        let place = random.below(u64::try_from(self.brokers).unwrap_or(1));
-        BrokerId(i32::try_from(place).unwrap_or(0) + 1)
+    pub(crate) fn random_broker(&self, random: &mut Random) -> BrokerId {
+        let index = random.below(u64::try_from(self.brokers).unwrap_or(1));
+        BrokerId(i32::try_from(index).unwrap_or(0) + 1)
     }
 
     /// Records a response that violates an invariant.
-    pub(crate) fn report_violation(&mut self, what: String) {
-        self.violations.push(what);
+    pub(crate) fn report_violation(&mut self, violation: String) {
+        self.violations.push(violation);
     }
 
     /// Records the completion of a request that was sent at sequence number `sent`.
-    fn record_audited(&mut self, subject: Subject, sent: u64, conclusion: Conclusion) {
+    fn record_audited(&mut self, subject: AuditSubject, sent: u64, conclusion: RequestOutcome) {
         self.audited.push(AuditedRequest {
             subject,
             period: sent..next_sequence(),
@@ -206,8 +204,11 @@ impl SharedState {
     }
 
     /// Counts an error and schedules a metadata refresh.
-    pub(crate) fn record_failure(&mut self, who: &str, failure: &Failure) {
-        *self.errors.entry(format!("{who}: {failure}")).or_default() += 1;
+    pub(crate) fn record_failure(&mut self, client: &str, failure: &Failure) {
+        *self
+            .errors
+            .entry(format!("{client}: {failure}"))
+            .or_default() += 1;
         self.needs_metadata = true;
     }
 }
@@ -277,8 +278,7 @@ impl Clients {
     }
 
     /// Adds a producer. A client added to a running node starts at the node's next tick.
-    // RENAME produce start_producer
-    pub fn produce(&self, settings: ProducerSettings) {
+    pub fn start_producer(&self, settings: ProducerSettings) {
         self.add(Box::new(Producer::new(settings)));
     }
 
@@ -301,21 +301,21 @@ impl Clients {
 
     /// Adds a consumer that tails a partition. With a rack, it may fetch from a follower in that
     /// rack.
-    pub fn start_reader(&self, name: &str, place: PartitionKey, rack: Option<String>) {
-        self.add(Box::new(Reader::new(name, place, rack)));
+    pub fn start_reader(&self, name: &str, partition: PartitionKey, rack: Option<String>) {
+        self.add(Box::new(Reader::new(name, partition, rack)));
     }
 
     /// Adds a consumer that reads a partition once, up to its end.
-    pub fn start_final_read(&self, name: &str, place: PartitionKey) {
+    pub fn start_final_read(&self, name: &str, partition: PartitionKey) {
         self.state().shared.unfinished += 1;
-        self.add(Box::new(FinalReader::new(name, place)));
+        self.add(Box::new(FinalReader::new(name, partition)));
     }
 
     /// Deletes `percent` percent of a partition's committed records, or a random percentage if
     /// `None`.
-    pub fn delete_records(&self, place: PartitionKey, share: Option<u8>) {
+    pub fn delete_records(&self, partition: PartitionKey, percent: Option<u8>) {
         self.state().shared.unfinished += 1;
-        self.add(Box::new(Deleter::new(place, share)));
+        self.add(Box::new(Deleter::new(partition, percent)));
     }
 
     /// Adds a transactional producer.
@@ -324,8 +324,7 @@ impl Clients {
     }
 
     /// Adds a `read_committed` consumer that tails a partition of the ledger topic.
-    // RENAME read_ledger start_ledger_reader
-    pub fn read_ledger(&self, partition: i32) {
+    pub fn start_ledger_reader(&self, partition: i32) {
         self.add(Box::new(LedgerReader::tailing(partition)));
     }
 
@@ -342,8 +341,7 @@ impl Clients {
     }
 
     /// Adds a reader that scans the replicas of one broker.
-    // RENAME scan_replicas start_replica_reader
-    pub fn scan_replicas(&self, settings: ReplicaReaderSettings) {
+    pub fn start_replica_reader(&self, settings: ReplicaReaderSettings) {
         self.add(Box::new(ReplicaReader::new(settings)));
     }
 
@@ -363,8 +361,11 @@ impl Clients {
     /// Returns the number of transactions with this outcome.
     pub(crate) fn transaction_count(&self, outcome: TransactionOutcome) -> u64 {
         let state = self.state();
-        let written = &state.shared.ledger.transactions;
-        written.iter().filter(|it| it.outcome == outcome).count() as u64
+        let transactions = &state.shared.ledger.transactions;
+        transactions
+            .iter()
+            .filter(|it| it.outcome == outcome)
+            .count() as u64
     }
 
     /// Adds clients that continuously access the ACL-protected topic.
@@ -376,8 +377,8 @@ impl Clients {
 
     /// Sets the permission state that all brokers have applied, or `None` while a change
     /// propagates.
-    pub fn set_applied_permission(&self, standing: Option<AppliedPermission>) {
-        self.state().shared.permission.applied = standing;
+    pub fn set_applied_permission(&self, applied: Option<AppliedPermission>) {
+        self.state().shared.permission.applied = applied;
     }
 
     /// Returns the number of allowed requests for the guarded topic.
@@ -404,15 +405,15 @@ impl Clients {
     }
 
     /// Adds an admin client that retries one request until it succeeds or fails permanently.
-    pub fn submit(&self, wish: AdminOperation) {
-        self.submit_in_order([wish]);
+    pub fn submit(&self, operation: AdminOperation) {
+        self.submit_in_order([operation]);
     }
 
     /// Adds an admin client that runs requests sequentially, retrying each until it succeeds or
     /// fails permanently.
-    pub fn submit_in_order(&self, wishes: impl IntoIterator<Item = AdminOperation>) {
+    pub fn submit_in_order(&self, operations: impl IntoIterator<Item = AdminOperation>) {
         self.state().shared.unfinished += 1;
-        self.add(Box::new(Admin::new(wishes)));
+        self.add(Box::new(Admin::new(operations)));
     }
 
     /// Returns when the last send to a topic completed, or `None` while one is in flight.
@@ -465,7 +466,7 @@ impl State {
         number: usize,
         recorder: &Recorder,
         now: Now,
-        act: impl FnOnce(&mut dyn Task, &mut Context<'_>) -> T,
+        action: impl FnOnce(&mut dyn Task, &mut Context<'_>) -> T,
     ) -> Option<T> {
         let mut task = self.tasks.get_mut(number)?.take()?;
         let mut context = Context {
@@ -474,7 +475,7 @@ impl State {
             shared: &mut self.shared,
             recorder,
         };
-        let result = act(&mut *task, &mut context);
+        let result = action(&mut *task, &mut context);
         self.tasks[number] = Some(task);
         Some(result)
     }
@@ -523,7 +524,12 @@ impl Node for Clients {
         let mut state = self.state();
         match event {
             Event::CallCompleted(id, outcome) => {
-                state.complete(id, outcome.map(|answer| answer.frame), &self.recorder, now);
+                state.complete(
+                    id,
+                    outcome.map(|response| response.frame),
+                    &self.recorder,
+                    now,
+                );
                 while let Some(id) = state.abandoned_call() {
                     state.complete(id, Err(CallError::Disconnected), &self.recorder, now);
                 }
@@ -544,23 +550,23 @@ impl Node for Clients {
                 break;
             }
             state.due.remove(&key);
-            let turn = state.with_task(number, &self.recorder, now, |task, context| {
+            let action = state.with_task(number, &self.recorder, now, |task, context| {
                 task.next_action(context)
             });
-            match turn {
+            match action {
                 Some(TaskAction::Wait(pause)) => state.schedule(number, now.instant + pause),
-                Some(TaskAction::Send(ask)) => {
+                Some(TaskAction::Send(request)) => {
                     state.next_id += 1;
                     let id = CallId(state.next_id);
                     state.in_flight.insert(id, number);
                     out.push(Output::Call(Call {
                         id,
-                        peer: ask.to,
-                        endpoint: endpoint_of(ask.to),
+                        peer: request.to,
+                        endpoint: endpoint_of(request.to),
                         role: environment::Role::Broker,
                         lane: environment::Lane::Client(u8::try_from(number % 250).unwrap_or(0)),
-                        request: Arc::new(ask.frame),
-                        deadline: now.instant + ask.timeout,
+                        request: Arc::new(request.frame),
+                        deadline: now.instant + request.timeout,
                     }));
                 }
                 Some(TaskAction::Done) => state.tasks[number] = None,
@@ -586,7 +592,7 @@ impl Task for MetadataUpdater {
     fn next_action(&mut self, context: &mut Context<'_>) -> TaskAction {
         context.shared.needs_metadata = false;
         TaskAction::Send(ClientRequest {
-            to: context.shared.any_broker(context.random),
+            to: context.shared.random_broker(context.random),
             frame: wire::metadata(),
             timeout: Duration::from_secs(1),
         })
@@ -612,16 +618,3 @@ impl Task for MetadataUpdater {
         }
     }
 }
-// RENAME all place partition
-// RENAME all known cached
-// RENAME all what violation
-// RENAME all who client
-// RENAME all share percent
-// RENAME all standing applied
-// RENAME all wish operation
-// RENAME all wishes operations
-// RENAME all answer response
-// RENAME all turn action
-// RENAME all ask request
-// RENAME all act action
-// RENAME all written transactions

@@ -13,11 +13,10 @@ use protocol::{ApiKey, ErrorCode};
 use types::Instant;
 
 use super::{ClientRequest, Context, Failure, Task, TaskAction, wire};
-use crate::audit_log::{Conclusion, Subject, next_sequence};
+use crate::audit_log::{AuditSubject, RequestOutcome, next_sequence};
 
 /// The topic whose write permission is granted and revoked.
-// RENAME GUARDED PROTECTED_TOPIC
-pub const GUARDED: &str = "guarded";
+pub const PROTECTED_TOPIC: &str = "guarded";
 /// The producer number in the record values.
 const PRODUCER_NUMBER: u32 = 5000;
 
@@ -37,8 +36,7 @@ pub(super) struct PermissionProbe {
     next: u64,
     sent_at: Instant,
     /// The audit sequence number at which the latest request was sent.
-    // RENAME sent sent_sequence
-    sent: u64,
+    sent_sequence: u64,
 }
 
 impl PermissionProbe {
@@ -48,19 +46,19 @@ impl PermissionProbe {
             last_was_produce: false,
             next: 1,
             sent_at: Instant(0),
-            sent: 0,
+            sent_sequence: 0,
         }
     }
 
     fn batch(&mut self, context: &Context<'_>) -> Bytes {
         let value = Value(PRODUCER_NUMBER, self.next);
         self.next += 1;
-        let form = wire::RecordShape {
+        let shape = wire::RecordShape {
             keys: None,
             tombstones: false,
             padding: 0,
         };
-        wire::batch(context.now, [value].into_iter(), &form, None)
+        wire::build_batch(context.now, [value].into_iter(), &shape, None)
     }
 }
 
@@ -69,24 +67,24 @@ impl Task for PermissionProbe {
         if context.shared.is_stopping {
             return TaskAction::Done;
         }
-        let place = (GUARDED.into(), 0);
+        let partition = (PROTECTED_TOPIC.into(), 0);
         // Without the permission, the client receives no leader updates and keeps using the cached
         // leader.
-        let leader = context.shared.leader(&place);
+        let leader = context.shared.leader(&partition);
         let leader = leader.filter(|_| self.writes);
         self.last_was_produce = leader.is_some();
         let (to, frame) = match leader {
             Some(leader) => {
                 let batch = self.batch(context);
-                (leader.broker, wire::produce(&place, 1, batch))
+                (leader.broker, wire::produce(&partition, 1, batch))
             }
             None => {
-                let to = context.shared.any_broker(context.random);
-                (to, wire::topic_metadata(GUARDED))
+                let to = context.shared.random_broker(context.random);
+                (to, wire::topic_metadata(PROTECTED_TOPIC))
             }
         };
         self.sent_at = context.now.instant;
-        self.sent = next_sequence();
+        self.sent_sequence = next_sequence();
         TaskAction::Send(ClientRequest {
             to,
             frame,
@@ -100,33 +98,34 @@ impl Task for PermissionProbe {
         outcome: Result<Bytes, CallError>,
     ) -> Duration {
         let outcome = outcome.map_err(Failure::Call);
-        let heard = outcome.and_then(|answer| match self.last_was_produce {
-            true => wire::decode_produce(answer).map(drop),
-            false => wire::decode_topic_metadata(answer),
+        let result = outcome.and_then(|response| match self.last_was_produce {
+            true => wire::decode_produce(response).map(drop),
+            false => wire::decode_topic_metadata(response),
         });
-        let used = match heard {
+        let was_allowed = match result {
             Ok(()) => Some(true),
             Err(Failure::Code(ErrorCode::TopicAuthorizationFailed)) => Some(false),
             Err(_) => None,
         };
-        if used == Some(false) {
+        if was_allowed == Some(false) {
             let api = if self.last_was_produce {
                 ApiKey::Produce
             } else {
                 ApiKey::Metadata
             };
-            let subject = Subject::new(api, Resource::topic(GUARDED), None);
+            let subject = AuditSubject::new(api, Resource::topic(PROTECTED_TOPIC), None);
             context
                 .shared
-                .record_audited(subject, self.sent, Conclusion::Denied);
+                .record_audited(subject, self.sent_sequence, RequestOutcome::Denied);
         }
         let permission = &mut context.shared.permission;
-        let wrong = used.and_then(|used| permission.check(self.sent_at, used));
-        if let Some(wrong) = wrong {
-            context.shared.report_violation(wrong);
+        let violation =
+            was_allowed.and_then(|was_allowed| permission.check(self.sent_at, was_allowed));
+        if let Some(violation) = violation {
+            context.shared.report_violation(violation);
         }
-        let (least, most) = (Duration::from_millis(20), Duration::from_millis(300));
-        context.random.between(least, most)
+        let (min, max) = (Duration::from_millis(20), Duration::from_millis(300));
+        context.random.between(min, max)
     }
 }
 
@@ -146,16 +145,16 @@ impl PermissionChecker {
             true => self.allowed += 1,
             false => self.denied += 1,
         }
-        let standing = self.applied.filter(|it| it.since < sent_at)?;
+        let applied = self.applied.filter(|it| it.since < sent_at)?;
         let seconds = |at: Instant| at.0 as f64 / 1e9;
-        let (asked, since) = (seconds(sent_at), seconds(standing.since));
-        match (standing.is_granted, was_allowed) {
+        let (sent, since) = (seconds(sent_at), seconds(applied.since));
+        match (applied.is_granted, was_allowed) {
             (false, true) => Some(format!(
-                "a request sent at {asked:.3} s was allowed, but all brokers had revoked the \
+                "a request sent at {sent:.3} s was allowed, but all brokers had revoked the \
                  permission at {since:.3} s"
             )),
             (true, false) => Some(format!(
-                "a request sent at {asked:.3} s was denied, but all brokers had granted the \
+                "a request sent at {sent:.3} s was denied, but all brokers had granted the \
                  permission at {since:.3} s"
             )),
             _ => None,
@@ -169,7 +168,7 @@ mod tests {
 
     #[test]
     fn result_must_match_permission_applied_before_request() {
-        for (given, since, used, is_wrong) in [
+        for (is_granted, since, was_allowed, is_wrong) in [
             (false, 10, true, true),
             (false, 10, false, false),
             (true, 10, false, true),
@@ -178,27 +177,13 @@ mod tests {
         ] {
             let since = Instant(since);
             let mut permission = PermissionChecker {
-                applied: Some(AppliedPermission {
-                    is_granted: given,
-                    since,
-                }),
+                applied: Some(AppliedPermission { is_granted, since }),
                 ..PermissionChecker::default()
             };
-            let wrong = permission.check(Instant(20), used);
-            assert_eq!(wrong.is_some(), is_wrong, "{wrong:?}");
+            let violation = permission.check(Instant(20), was_allowed);
+            assert_eq!(violation.is_some(), is_wrong, "{violation:?}");
             permission.applied = None;
-            assert_eq!(permission.check(Instant(40), !given), None);
+            assert_eq!(permission.check(Instant(40), !is_granted), None);
         }
     }
 }
-// RENAME all form shape
-// RENAME all place partition
-// RENAME all answer response
-// RENAME all heard result
-// RENAME all used was_allowed
-// RENAME all wrong violation
-// RENAME all standing applied
-// RENAME all asked sent
-// RENAME all given is_granted
-// RENAME all least min
-// RENAME all most max

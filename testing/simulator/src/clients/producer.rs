@@ -47,8 +47,7 @@ struct PendingBatch {
 pub(super) struct Producer {
     settings: ProducerSettings,
     name: Arc<str>,
-    // RENAME next next_value
-    next: u64,
+    next_value: u64,
     identity: Option<(ProducerId, ProducerEpoch)>,
     sequence: i32,
     pending: Option<PendingBatch>,
@@ -64,7 +63,7 @@ impl Producer {
         Self {
             name: format!("producer-{}", settings.number).into(),
             settings,
-            next: 1,
+            next_value: 1,
             identity: None,
             sequence: 0,
             pending: None,
@@ -80,17 +79,17 @@ impl Producer {
     fn begin_batch(&mut self, context: &mut Context<'_>) {
         let settings = &self.settings;
         let count = 1 + context.random.below(settings.batch_records_max);
-        let (first, count) = (self.next, u32::try_from(count).unwrap_or(1));
-        self.next += u64::from(count);
-        let values = (first..self.next).map(|seq| Value(settings.number, seq));
+        let (first, count) = (self.next_value, u32::try_from(count).unwrap_or(1));
+        self.next_value += u64::from(count);
+        let values = (first..self.next_value).map(|seq| Value(settings.number, seq));
         let padding = context.random.below(settings.padding_max + 1);
         let identity = self.identity.map(|(id, epoch)| (id, epoch, self.sequence));
-        let form = wire::RecordShape {
+        let shape = wire::RecordShape {
             keys: settings.keys,
             tombstones: settings.tombstones,
             padding: usize::try_from(padding).unwrap_or(0),
         };
-        let bytes = wire::batch(context.now, values, &form, identity);
+        let bytes = wire::build_batch(context.now, values, &shape, identity);
         let op = context.recorder.invoke(
             context.now.instant,
             &self.name,
@@ -140,17 +139,17 @@ impl Producer {
     }
 
     fn pause(&self, context: &mut Context<'_>) -> Duration {
-        let least = Duration::from_micros(100);
-        context.random.between(least, self.settings.pause_max)
+        let min = Duration::from_micros(100);
+        context.random.between(min, self.settings.pause_max)
     }
 
     /// Abandons the pending batch and records its result as unknown.
-    fn give_up(&mut self, context: &mut Context<'_>, why: &Failure) {
+    fn give_up(&mut self, context: &mut Context<'_>, reason: &Failure) {
         if let Some(pending) = self.end_batch(context) {
             let now = context.now.instant;
             context
                 .recorder
-                .info(now, &self.name, pending.op, why.to_string());
+                .info(now, &self.name, pending.op, reason.to_string());
         }
         // The sequence numbers may have been consumed, so continue with a new producer ID.
         self.identity = None;
@@ -158,17 +157,17 @@ impl Producer {
     }
 
     fn on_failure(&mut self, context: &mut Context<'_>, failure: &Failure) -> Duration {
-        let who = if self.settings.idempotent {
+        let client = if self.settings.idempotent {
             "idempotent producer"
         } else {
             "plain producer"
         };
-        context.shared.record_failure(who, failure);
-        let late = self
+        context.shared.record_failure(client, failure);
+        let is_expired = self
             .pending
             .as_ref()
             .is_some_and(|pending| context.now.instant.since(pending.since) > DELIVERY_TIMEOUT);
-        let again = match failure {
+        let should_retry = match failure {
             Failure::Code(
                 ErrorCode::OutOfOrderSequenceNumber
                 | ErrorCode::UnknownProducerId
@@ -178,16 +177,16 @@ impl Producer {
             | Failure::Unexpected(_) => false,
             Failure::Call(_) | Failure::Code(_) => self.settings.idempotent,
         };
-        let refused = matches!(failure, Failure::Code(ErrorCode::NotEnoughReplicas));
-        if again && !late {
+        let is_rejected = matches!(failure, Failure::Code(ErrorCode::NotEnoughReplicas));
+        if should_retry && !is_expired {
             return RETRY_BACKOFF;
         }
-        if refused && !self.settings.idempotent {
+        if is_rejected && !self.settings.idempotent {
             // This error guarantees that nothing was appended, which the history checker verifies.
             if let Some(pending) = self.end_batch(context) {
                 let now = context.now.instant;
-                let why = failure.to_string();
-                context.recorder.fail(now, &self.name, pending.op, why);
+                let reason = failure.to_string();
+                context.recorder.fail(now, &self.name, pending.op, reason);
             }
             return RETRY_BACKOFF;
         }
@@ -195,7 +194,7 @@ impl Producer {
         self.give_up(context, failure);
         if !self.settings.idempotent && context.random.below(2) == 0 {
             // Some applications resend the same values, which may create duplicates.
-            self.next = first.unwrap_or(self.next);
+            self.next_value = first.unwrap_or(self.next_value);
         }
         RETRY_BACKOFF
     }
@@ -210,7 +209,7 @@ impl Task for Producer {
             if self.settings.idempotent && self.identity.is_none() {
                 self.awaits_producer_id = true;
                 return TaskAction::Send(ClientRequest {
-                    to: context.shared.any_broker(context.random),
+                    to: context.shared.random_broker(context.random),
                     frame: wire::init_producer_id(),
                     timeout: Duration::from_secs(2),
                 });
@@ -224,11 +223,11 @@ impl Task for Producer {
         let leader = context.shared.leader(&self.settings.partition);
         let (Some(leader), Some(pending)) = (leader, &self.pending) else {
             context.shared.needs_metadata = true;
-            let late = self
+            let is_expired = self
                 .pending
                 .as_ref()
                 .is_some_and(|it| context.now.instant.since(it.since) > DELIVERY_TIMEOUT);
-            if late {
+            if is_expired {
                 self.give_up(
                     context,
                     &Failure::Unexpected("the partition has no leader".into()),
@@ -236,7 +235,7 @@ impl Task for Producer {
             }
             return TaskAction::Wait(RETRY_BACKOFF);
         };
-        let patience = if self.settings.acks == 0 {
+        let timeout = if self.settings.acks == 0 {
             Duration::from_millis(20)
         } else {
             Duration::from_secs(4)
@@ -248,7 +247,7 @@ impl Task for Producer {
                 self.settings.acks,
                 pending.bytes.clone(),
             ),
-            timeout: patience,
+            timeout,
         })
     }
 
@@ -288,11 +287,3 @@ impl Task for Producer {
         }
     }
 }
-// RENAME all form shape
-// RENAME all why reason
-// RENAME all who client
-// RENAME all again should_retry
-// RENAME all late is_expired
-// RENAME all refused is_rejected
-// RENAME all patience timeout
-// RENAME all least min

@@ -53,12 +53,12 @@ enum RequestKind {
 const FUTURE_EPOCH_DELTA: i32 = 1_000_000;
 
 impl Reader {
-    pub(super) fn new(name: &str, place: PartitionKey, rack: Option<String>) -> Self {
+    pub(super) fn new(name: &str, partition: PartitionKey, rack: Option<String>) -> Self {
         Self {
             base_name: name.to_owned(),
             name: name.into(),
             restarts: 0,
-            partition: place,
+            partition,
             position: 0,
             op: 0,
             request_kind: RequestKind::Records,
@@ -110,7 +110,7 @@ impl Reader {
         outcome: Result<Bytes, Failure>,
         context: &mut Context<'_>,
     ) {
-        match outcome.and_then(|answer| wire::decode_fetch(answer, self.position)) {
+        match outcome.and_then(|response| wire::decode_fetch(response, self.position)) {
             Err(Failure::Code(
                 ErrorCode::FencedLeaderEpoch
                 | ErrorCode::UnknownLeaderEpoch
@@ -130,11 +130,10 @@ impl Reader {
     }
 }
 
-// RENAME poll poll_operation
-fn poll(place: &PartitionKey, offset: i64, last: bool) -> Operation {
+fn poll_operation(partition: &PartitionKey, offset: i64, last: bool) -> Operation {
     Operation::Poll {
-        topic: place.0.clone(),
-        partition: place.1,
+        topic: partition.0.clone(),
+        partition: partition.1,
         offset: Some(offset),
         last,
     }
@@ -187,7 +186,7 @@ impl Task for Reader {
                 )
             }
             RequestKind::Records => {
-                let operation = poll(&self.partition, self.position, false);
+                let operation = poll_operation(&self.partition, self.position, false);
                 let frame = wire::fetch(&self.partition, self.position, leader.epoch, rack);
                 (operation, frame)
             }
@@ -227,22 +226,22 @@ impl Task for Reader {
                 .and_then(wire::decode_list_offsets)
                 .map(|offset| Outcome::Ended { offset })
         } else {
-            let fetched = outcome.and_then(|answer| wire::decode_fetch(answer, self.position));
+            let fetched = outcome.and_then(|response| wire::decode_fetch(response, self.position));
             fetched.map(|fetched| self.on_fetched(fetched, context.shared))
         };
         match result {
             Ok(outcome) => {
                 self.last_responder = self.last_target;
                 if self.request_kind == RequestKind::End {
-                    self.end_offset_epoch = self.last_target.map_or(-1, |asked| asked.epoch);
+                    self.end_offset_epoch = self.last_target.map_or(-1, |target| target.epoch);
                 }
                 context.recorder.ok(now, &self.name, self.op, outcome);
                 context.random.between(Duration::ZERO, self.pause_max)
             }
             Err(failure) => {
                 context.shared.record_failure("reader", &failure);
-                let why = failure.to_string();
-                context.recorder.info(now, &self.name, self.op, why);
+                let reason = failure.to_string();
+                context.recorder.info(now, &self.name, self.op, reason);
                 // A follower may lag or no longer be a replica, so retry at the leader first.
                 if self.follower.take().is_none()
                     && failure == Failure::Code(ErrorCode::OffsetOutOfRange)
@@ -274,10 +273,10 @@ pub(super) struct FinalReader {
 }
 
 impl FinalReader {
-    pub(super) fn new(name: &str, place: PartitionKey) -> Self {
+    pub(super) fn new(name: &str, partition: PartitionKey) -> Self {
         Self {
             name: name.into(),
-            partition: place,
+            partition,
             position: 0,
             end: None,
             needs_log_start: false,
@@ -289,26 +288,24 @@ impl FinalReader {
     /// read.
     fn record_empty_poll(&mut self, context: &mut Context<'_>, end: i64) {
         let now = context.now.instant;
-        let operation = poll(&self.partition, self.position, true);
+        let operation = poll_operation(&self.partition, self.position, true);
         self.op = context.recorder.invoke(now, &self.name, operation);
-        let nothing = Outcome::Polled {
+        let empty_poll = Outcome::Polled {
             records: Vec::new(),
             high_watermark: end,
             log_start: self.position,
         };
         if end == self.position {
-            context.recorder.ok(now, &self.name, self.op, nothing);
+            context.recorder.ok(now, &self.name, self.op, empty_poll);
         }
     }
 
-    // RENAME on_end on_end_offset
-    fn on_end(&mut self, context: &mut Context<'_>, end: i64) {
+    fn on_end_offset(&mut self, context: &mut Context<'_>, end: i64) {
         self.end = Some(end);
         self.record_empty_poll(context, end);
     }
 
-    // RENAME on_start on_start_offset
-    fn on_start(&mut self, context: &mut Context<'_>, start: i64) {
+    fn on_start_offset(&mut self, context: &mut Context<'_>, start: i64) {
         self.needs_log_start = false;
         self.position = self.position.max(start);
         if let Some(end) = self.end.filter(|end| *end == self.position) {
@@ -333,7 +330,7 @@ impl Task for FinalReader {
             wire::list_earliest_offset(context.shared, &self.partition, leader.epoch)
         } else {
             let now = context.now.instant;
-            let operation = poll(&self.partition, self.position, true);
+            let operation = poll_operation(&self.partition, self.position, true);
             self.op = context.recorder.invoke(now, &self.name, operation);
             wire::fetch(&self.partition, self.position, leader.epoch, None)
         };
@@ -354,12 +351,12 @@ impl Task for FinalReader {
         let result = match self.end {
             None => outcome
                 .and_then(wire::decode_list_offsets)
-                .map(|end| self.on_end(context, end)),
+                .map(|end| self.on_end_offset(context, end)),
             Some(_) if self.needs_log_start => outcome
                 .and_then(wire::decode_list_offsets)
-                .map(|start| self.on_start(context, start)),
+                .map(|start| self.on_start_offset(context, start)),
             Some(_) => outcome
-                .and_then(|answer| wire::decode_fetch(answer, self.position))
+                .and_then(|response| wire::decode_fetch(response, self.position))
                 .map(|fetched| {
                     self.position = fetched.end.unwrap_or(0).max(self.position);
                     let polled = Outcome::Polled {
@@ -380,8 +377,3 @@ impl Task for FinalReader {
         }
     }
 }
-// RENAME all place partition
-// RENAME all answer response
-// RENAME all why reason
-// RENAME all asked target
-// RENAME all nothing empty_poll

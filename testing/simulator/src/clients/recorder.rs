@@ -22,13 +22,12 @@ impl Recorder {
         self.history.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    // RENAME local what event
-    fn push(&self, now: Instant, client: &Arc<str>, op: u64, what: ClientEvent) {
+    fn push(&self, now: Instant, client: &Arc<str>, op: u64, event: ClientEvent) {
         let entry = Entry {
             at: now.0,
             client: client.clone(),
             op,
-            event: what,
+            event,
         };
         self.history().entries.push(entry);
     }
@@ -47,18 +46,17 @@ impl Recorder {
         self.push(now, client, op, ClientEvent::Ok(outcome));
     }
 
-    pub(crate) fn fail(&self, now: Instant, client: &Arc<str>, op: u64, why: String) {
-        self.push(now, client, op, ClientEvent::Fail(why));
+    pub(crate) fn fail(&self, now: Instant, client: &Arc<str>, op: u64, reason: String) {
+        self.push(now, client, op, ClientEvent::Fail(reason));
     }
 
-    pub(crate) fn info(&self, now: Instant, client: &Arc<str>, op: u64, why: String) {
-        self.push(now, client, op, ClientEvent::Info(why));
+    pub(crate) fn info(&self, now: Instant, client: &Arc<str>, op: u64, reason: String) {
+        self.push(now, client, op, ClientEvent::Info(reason));
     }
 
     /// Adds an annotation, such as an injected fault.
-    // RENAME local what message
-    pub fn note(&self, now: Instant, what: String) {
-        self.push(now, &Arc::from("world"), 0, ClientEvent::Note(what));
+    pub fn note(&self, now: Instant, message: String) {
+        self.push(now, &Arc::from("world"), 0, ClientEvent::Note(message));
     }
 
     /// Returns a copy of the entries.
@@ -78,4 +76,3 @@ impl Recorder {
         std::mem::take(&mut self.history().entries)
     }
 }
-// RENAME all why reason

@@ -26,8 +26,7 @@ use super::{Failure, Leader, PartitionKey, SharedState};
 const INFLATED_BYTES_MAX: u64 = 1 << 20;
 
 /// Returns the highest version of a request that does not require topic IDs.
-// RENAME version_of request_version
-fn version_of<R: Request>() -> i16 {
+fn request_version<R: Request>() -> i16 {
     R::KEY.versions().highest.min(match R::NAME {
         "ProduceRequest" | "FetchRequest" => 12,
         _ => i16::MAX,
@@ -35,7 +34,7 @@ fn version_of<R: Request>() -> i16 {
 }
 
 pub(super) fn encode<R: Request>(request: &R) -> Frame {
-    encode_version(version_of::<R>(), request)
+    encode_version(request_version::<R>(), request)
 }
 
 fn encode_version<R: Request>(version: i16, request: &R) -> Frame {
@@ -45,7 +44,7 @@ fn encode_version<R: Request>(version: i16, request: &R) -> Frame {
 }
 
 pub(super) fn decode<R: Request>(response: Bytes) -> Result<R::Response, Failure> {
-    decode_response::<R>(version_of::<R>(), response)
+    decode_response::<R>(request_version::<R>(), response)
         .map(|(_, response)| response)
         .map_err(|error| Failure::Unexpected(error.to_string()))
 }
@@ -58,8 +57,8 @@ pub(super) fn check_error_code(code: i16) -> Result<(), Failure> {
     }
 }
 
-pub(super) fn missing_field(what: &str) -> Failure {
-    Failure::Unexpected(format!("no {what} in the response"))
+pub(super) fn missing_field(field: &str) -> Failure {
+    Failure::Unexpected(format!("no {field} in the response"))
 }
 
 pub(super) fn metadata() -> Frame {
@@ -108,12 +107,12 @@ pub(super) fn decode_leaders(response: Bytes) -> Result<BTreeMap<PartitionKey, L
         let name: Arc<str> = name.to_string().into();
         for partition in topic.partitions {
             if partition.leader_id >= 0 {
-                let place = (name.clone(), partition.partition_index);
+                let key = (name.clone(), partition.partition_index);
                 let leader = Leader {
                     broker: BrokerId(partition.leader_id),
                     epoch: partition.leader_epoch,
                 };
-                leaders.insert(place, leader);
+                leaders.insert(key, leader);
             }
         }
     }
@@ -153,11 +152,10 @@ pub(super) struct RecordShape {
     pub(super) padding: usize,
 }
 
-// RENAME batch build_batch
-pub(super) fn batch(
+pub(super) fn build_batch(
     now: Now,
     values: impl Iterator<Item = Value>,
-    form: &RecordShape,
+    shape: &RecordShape,
     identity: Option<BatchIdentity>,
 ) -> Bytes {
     let mut batch = BatchBuilder::new(Offset(0));
@@ -168,31 +166,31 @@ pub(super) fn batch(
     for value in values {
         bytes.clear();
         bytes.extend_from_slice(value.to_string().as_bytes());
-        bytes.resize(bytes.len() + form.padding, b'.');
-        let key = form.keys.map(|keys| (value.1 % keys).to_be_bytes());
+        bytes.resize(bytes.len() + shape.padding, b'.');
+        let key = shape.keys.map(|keys| (value.1 % keys).to_be_bytes());
         let key = key.as_ref().map(<[u8; 8]>::as_slice);
-        let is_tombstone = form.tombstones && value.1 % TOMBSTONE_ONE_IN == 0;
+        let is_tombstone = shape.tombstones && value.1 % TOMBSTONE_ONE_IN == 0;
         batch.append(now.wall, key, (!is_tombstone).then_some(&*bytes), &[]);
     }
     batch.build()
 }
 
-pub(super) fn produce(place: &PartitionKey, acks: i16, batch: Bytes) -> Frame {
-    produce_with_timeout(place, acks, batch, 3000)
+pub(super) fn produce(key: &PartitionKey, acks: i16, batch: Bytes) -> Frame {
+    produce_with_timeout(key, acks, batch, 3000)
 }
 
 pub(super) fn produce_with_timeout(
-    place: &PartitionKey,
+    key: &PartitionKey,
     acks: i16,
     batch: Bytes,
     timeout_ms: i32,
 ) -> Frame {
     let partition = PartitionProduceData {
-        index: place.1,
+        index: key.1,
         records: Some(batch.into()),
     };
     let topic = TopicProduceData {
-        name: (&*place.0).into(),
+        name: (&*key.0).into(),
         partition_data: vec![partition],
         ..TopicProduceData::default()
     };
@@ -215,21 +213,16 @@ pub(super) fn decode_produce(response: Bytes) -> Result<i64, Failure> {
     Ok(partition.base_offset)
 }
 
-pub(super) fn fetch(
-    place: &PartitionKey,
-    from: i64,
-    leader_epoch: i32,
-    rack: Option<&str>,
-) -> Frame {
+pub(super) fn fetch(key: &PartitionKey, from: i64, leader_epoch: i32, rack: Option<&str>) -> Frame {
     let partition = FetchPartition {
-        partition: place.1,
+        partition: key.1,
         fetch_offset: from,
         current_leader_epoch: leader_epoch,
         partition_max_bytes: 64 << 10,
         ..FetchPartition::default()
     };
     let topic = FetchTopic {
-        topic: (&*place.0).into(),
+        topic: (&*key.0).into(),
         partitions: vec![partition],
         ..FetchTopic::default()
     };
@@ -267,7 +260,7 @@ pub(super) fn decode_fetch(response: Bytes, from: i64) -> Result<FetchedData, Fa
         .and_then(|topic| topic.partitions.into_iter().next());
     let partition = partition.ok_or_else(|| missing_field("partition"))?;
     check_error_code(partition.error_code)?;
-    let odd = |error: &dyn std::fmt::Display| Failure::Unexpected(error.to_string());
+    let malformed = |error: &dyn std::fmt::Display| Failure::Unexpected(error.to_string());
     let bytes = partition.records.unwrap_or_default().into_bytes();
     let mut fetched = FetchedData {
         records: Vec::new(),
@@ -277,15 +270,15 @@ pub(super) fn decode_fetch(response: Bytes, from: i64) -> Result<FetchedData, Fa
         preferred: (partition.preferred_read_replica >= 0)
             .then_some(BrokerId(partition.preferred_read_replica)),
     };
-    for batch in Batch::split_lenient(bytes.map_err(|error| odd(&error))?) {
-        let batch = batch.map_err(|error| odd(&error))?;
-        batch.verify_crc().map_err(|error| odd(&error))?;
+    for batch in Batch::split_lenient(bytes.map_err(|error| malformed(&error))?) {
+        let batch = batch.map_err(|error| malformed(&error))?;
+        batch.verify_crc().map_err(|error| malformed(&error))?;
         fetched.end = Some(batch.header().next_offset().0);
         for record in batch
             .records(INFLATED_BYTES_MAX)
-            .map_err(|error| odd(&error))?
+            .map_err(|error| malformed(&error))?
         {
-            let record = record.map_err(|error| odd(&error))?;
+            let record = record.map_err(|error| malformed(&error))?;
             let value = record.value.as_deref().and_then(Value::parse);
             let value =
                 value.ok_or_else(|| Failure::Unexpected("a record without a value".into()))?;
@@ -300,18 +293,18 @@ pub(super) fn decode_fetch(response: Bytes, from: i64) -> Result<FetchedData, Fa
 
 pub(super) fn list_latest_offset(
     shared: &SharedState,
-    place: &PartitionKey,
+    key: &PartitionKey,
     leader_epoch: i32,
 ) -> Frame {
-    list_offsets(shared, place, leader_epoch, LATEST)
+    list_offsets(shared, key, leader_epoch, LATEST)
 }
 
 pub(super) fn list_earliest_offset(
     shared: &SharedState,
-    place: &PartitionKey,
+    key: &PartitionKey,
     leader_epoch: i32,
 ) -> Frame {
-    list_offsets(shared, place, leader_epoch, EARLIEST)
+    list_offsets(shared, key, leader_epoch, EARLIEST)
 }
 
 const LATEST: i64 = -1;
@@ -320,17 +313,17 @@ const EARLIEST: i64 = -2;
 /// Builds a `ListOffsets` request. All versions in use have the same response format.
 fn list_offsets(
     shared: &SharedState,
-    place: &PartitionKey,
+    key: &PartitionKey,
     leader_epoch: i32,
     timestamp: i64,
 ) -> Frame {
     let partition = ListOffsetsPartition {
-        partition_index: place.1,
+        partition_index: key.1,
         current_leader_epoch: leader_epoch,
         timestamp,
     };
     let topic = ListOffsetsTopic {
-        name: (&*place.0).into(),
+        name: (&*key.0).into(),
         partitions: vec![partition],
     };
     let request = ListOffsetsRequest {
@@ -341,13 +334,13 @@ fn list_offsets(
     encode_version(shared.list_offsets_version, &request)
 }
 
-pub(super) fn delete_records(place: &PartitionKey, below: i64, timeout_ms: i32) -> Frame {
+pub(super) fn delete_records(key: &PartitionKey, below: i64, timeout_ms: i32) -> Frame {
     let partition = DeleteRecordsPartition {
-        partition_index: place.1,
+        partition_index: key.1,
         offset: below,
     };
     let topic = DeleteRecordsTopic {
-        name: (&*place.0).into(),
+        name: (&*key.0).into(),
         partitions: vec![partition],
     };
     encode(&DeleteRecordsRequest {
@@ -379,7 +372,3 @@ pub(super) fn decode_list_offsets(response: Bytes) -> Result<i64, Failure> {
     check_error_code(partition.error_code)?;
     Ok(partition.offset)
 }
-// RENAME all what field
-// RENAME all place key
-// RENAME all form shape
-// RENAME all odd malformed

@@ -162,10 +162,10 @@ impl Workload {
             configs: settings.configs,
         });
         for partition in 0..settings.partitions {
-            let place = (topic.clone(), partition);
-            clients.produce(ProducerSettings {
+            let key = (topic.clone(), partition);
+            clients.start_producer(ProducerSettings {
                 number: partition.unsigned_abs(),
-                partition: place.clone(),
+                partition: key.clone(),
                 acks: -1,
                 idempotent: false,
                 batch_records_max: 5,
@@ -179,8 +179,8 @@ impl Workload {
             clients.state().shared.unfinished += 1;
             clients.add(Box::new(Consumer {
                 topic: topic.clone(),
-                tail: Reader::new(&name, place.clone(), rack.clone()).with_pause_max(PAUSE_MAX),
-                final_pass: FinalReader::new(&name, place),
+                tail: Reader::new(&name, key.clone(), rack.clone()).with_pause_max(PAUSE_MAX),
+                final_pass: FinalReader::new(&name, key),
                 is_in_final_pass: false,
             }));
         }
@@ -259,4 +259,3 @@ impl Task for Consumer {
         self.current_reader().on_response(context, outcome)
     }
 }
-// RENAME all place key

@@ -11,10 +11,8 @@ use super::lasting_fault::{Flow, LastingDiskFault, LastingFault};
 use super::plan::{Durability, Plan, ProducerPlan, TopicPlan, pick, random_millis};
 
 /// Seeds that are multiples of this number produce an availability plan.
-// RENAME ONE_IN SEED_INTERVAL
-pub(super) const ONE_IN: u64 = 4;
-// RENAME EPISODES EPISODE_COUNT
-const EPISODES: usize = 2;
+pub(super) const SEED_INTERVAL: u64 = 4;
+const EPISODE_COUNT: usize = 2;
 /// A value of `queued.max.request.bytes` that a single large batch exhausts.
 const SMALL_REQUEST_MEMORY: u64 = 20_000;
 
@@ -50,7 +48,7 @@ impl Plan {
     /// Turns a base plan into an availability plan by replacing its cluster, clients and faults.
     pub(super) fn with_lasting_faults(self, random: &mut Random) -> Self {
         let (nodes, voters) = pick(random, &[(3, 3), (3, 3), (4, 3), (5, 3), (5, 5)]);
-        let ensemble = (random.below(3) == 0).then(|| SimZookeeperSettings {
+        let zookeeper_settings = (random.below(3) == 0).then(|| SimZookeeperSettings {
             seed: self.seed,
             ..SimZookeeperSettings::default()
         });
@@ -81,22 +79,27 @@ impl Plan {
             pause_max: Duration::from_secs(4),
             padding_max: SMALL_REQUEST_MEMORY,
         };
-        let episodes = (0..EPISODES).map(|_| episode(random, nodes, ensemble.is_some()));
+        let episodes =
+            (0..EPISODE_COUNT).map(|_| random_episode(random, nodes, zookeeper_settings.is_some()));
         Self {
             availability: Some(AvailabilityPlan {
                 request_memory,
                 episodes: episodes.collect(),
             }),
             nodes,
-            controllers: if ensemble.is_some() { nodes } else { voters },
-            zookeeper: ensemble,
+            controllers: if zookeeper_settings.is_some() {
+                nodes
+            } else {
+                voters
+            },
+            zookeeper: zookeeper_settings,
             durability,
-            unclean: false,
+            allows_unclean_election: false,
             properties: Vec::new(),
             topics: vec![topic],
             producers: vec![large_batches; if request_memory.is_some() { 3 } else { 0 }],
             follower_reads: false,
-            group: false,
+            has_consumer_group: false,
             fault_duration: Duration::ZERO,
             faults: Vec::new(),
             ..self
@@ -104,25 +107,23 @@ impl Plan {
     }
 }
 
-// RENAME episode random_episode
-fn episode(random: &mut Random, nodes: usize, has_zookeeper: bool) -> Episode {
+fn random_episode(random: &mut Random, nodes: usize, has_zookeeper: bool) -> Episode {
     let mut faults = vec![(
         random_millis(random, 2_000, 4_000),
-        fault(random, nodes, has_zookeeper),
+        random_lasting_fault(random, nodes, has_zookeeper),
     )];
     // A DNS fault has an effect only if a second fault forces nodes to reconnect.
     if matches!(faults[0].1, LastingFault::NameServer(_)) || random.below(2) == 0 {
         let pause_max = pick(random, &[0, 2_000, 8_000]);
         faults.push((
             random_millis(random, 0, pause_max),
-            fault(random, nodes, has_zookeeper),
+            random_lasting_fault(random, nodes, has_zookeeper),
         ));
     }
     Episode { faults }
 }
 
-// RENAME fault random_lasting_fault
-fn fault(random: &mut Random, nodes: usize, has_zookeeper: bool) -> LastingFault {
+fn random_lasting_fault(random: &mut Random, nodes: usize, has_zookeeper: bool) -> LastingFault {
     let target = random_target(random, nodes);
     let flows = [
         Flow::Both,
@@ -148,12 +149,11 @@ fn fault(random: &mut Random, nodes: usize, has_zookeeper: bool) -> LastingFault
             delay: Duration::from_millis(pick(random, &[5, 5_000, 20_000])),
             fails: random.below(3) > 0,
         }),
-        _ => disk_fault(random, target),
+        _ => random_disk_fault(random, target),
     }
 }
 
-// RENAME disk_fault random_disk_fault
-fn disk_fault(random: &mut Random, target: Target) -> LastingFault {
+fn random_disk_fault(random: &mut Random, target: Target) -> LastingFault {
     let operations = [
         DiskOperation::Read,
         DiskOperation::Write,
@@ -170,4 +170,3 @@ fn disk_fault(random: &mut Random, target: Target) -> LastingFault {
     };
     LastingFault::Disk(target, fault)
 }
-// RENAME all ensemble zookeeper_settings

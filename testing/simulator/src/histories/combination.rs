@@ -12,8 +12,7 @@ use super::plan::{Durability, pick, random_millis};
 pub(super) type FaultSequence = Vec<(Duration, Fault)>;
 
 /// Returns a random fault sequence.
-// RENAME combination random_fault_sequence
-pub(super) fn combination(
+pub(super) fn random_fault_sequence(
     random: &mut Random,
     controllers: usize,
     durability: Durability,
@@ -24,7 +23,7 @@ pub(super) fn combination(
         1 => full_crash_while_follower_is_down(random),
         2 => successive_replica_failures(random, durability),
         3 => old_leader_returns_first(random),
-        4 => late_proposals(random),
+        4 => delayed_isr_proposals(random),
         5 if controllers > 1 => controller_crash_while_voter_lags(random),
         6 if controllers > 1 => isolated_controller(random),
         7 if may_lose_flushed => quick_restart_with_data_loss(random),
@@ -39,12 +38,12 @@ fn crash(target: Target, down: Duration) -> Fault {
 
 /// KIP-101: the new leader lacks records that another follower fetched from the old leader.
 fn leader_crash_with_unreplicated_tail(random: &mut Random) -> FaultSequence {
-    let cut = random_millis(random, 400, 3_500);
-    let dies = random.between(Duration::from_millis(300), cut);
+    let partition_time = random_millis(random, 400, 3_500);
+    let crash_at = random.between(Duration::from_millis(300), partition_time);
     vec![
-        (Duration::ZERO, Fault::CutFollower(cut)),
+        (Duration::ZERO, Fault::CutFollower(partition_time)),
         (
-            dies,
+            crash_at,
             crash(Target::Leader, random_millis(random, 100, 5_000)),
         ),
     ]
@@ -53,12 +52,12 @@ fn leader_crash_with_unreplicated_tail(random: &mut Random) -> FaultSequence {
 /// KAFKA-7128: a follower is down while records are committed, and then restarts together with all
 /// other nodes. Every checkpointed high watermark is below the follower's log end offset.
 fn full_crash_while_follower_is_down(random: &mut Random) -> FaultSequence {
-    let all = random_millis(random, 300, 6_000);
-    let away = all + random_millis(random, 100, 1_000);
+    let all_crash_at = random_millis(random, 300, 6_000);
+    let absence = all_crash_at + random_millis(random, 100, 1_000);
     let down = random_millis(random, 100, 3_000);
     vec![
-        (Duration::ZERO, crash(Target::Follower, away)),
-        (all, Fault::AllCrash(Crash::Process, down)),
+        (Duration::ZERO, crash(Target::Follower, absence)),
+        (all_crash_at, Fault::AllCrash(Crash::Process, down)),
     ]
 }
 
@@ -72,10 +71,10 @@ fn successive_replica_failures(random: &mut Random, durability: Durability) -> F
     } else {
         Crash::Machine
     };
-    let away = random_millis(random, 2_000, 9_000);
+    let absence = random_millis(random, 2_000, 9_000);
     vec![
-        (Duration::ZERO, crash(Target::Follower, away)),
-        (second, crash(Target::Follower, away)),
+        (Duration::ZERO, crash(Target::Follower, absence)),
+        (second, crash(Target::Follower, absence)),
         (
             third,
             Fault::Crash(Target::Eligible, loss, random_millis(random, 100, 6_000)),
@@ -90,9 +89,9 @@ fn successive_replica_failures(random: &mut Random, durability: Durability) -> F
 /// KIP-279: two successive leaders each have a divergent tail, and the first becomes the leader
 /// again.
 fn old_leader_returns_first(random: &mut Random) -> FaultSequence {
-    let cut = random_millis(random, 300, 1_500);
-    let back = cut + random_millis(random, 1_500, 4_000);
-    let second = back - random_millis(random, 50, 1_000);
+    let partition_time = random_millis(random, 300, 1_500);
+    let returns_at = partition_time + random_millis(random, 1_500, 4_000);
+    let second = returns_at - random_millis(random, 50, 1_000);
     vec![
         (
             Duration::ZERO,
@@ -100,9 +99,12 @@ fn old_leader_returns_first(random: &mut Random) -> FaultSequence {
         ),
         (
             Duration::from_millis(50),
-            Fault::CutFollower(cut + Duration::from_secs(1)),
+            Fault::CutFollower(partition_time + Duration::from_secs(1)),
         ),
-        (cut, crash(Target::Leader, back - cut)),
+        (
+            partition_time,
+            crash(Target::Leader, returns_at - partition_time),
+        ),
         (
             second,
             crash(Target::Leader, random_millis(random, 500, 4_000)),
@@ -111,21 +113,20 @@ fn old_leader_returns_first(random: &mut Random) -> FaultSequence {
 }
 
 /// A delayed `AlterPartition` request tries to add a replica that has since left the ISR.
-// RENAME late_proposals delayed_isr_proposals
-fn late_proposals(random: &mut Random) -> FaultSequence {
-    let cut = random_millis(random, 1_500, 4_000);
+fn delayed_isr_proposals(random: &mut Random) -> FaultSequence {
+    let partition_time = random_millis(random, 1_500, 4_000);
     vec![
         (
             Duration::ZERO,
             crash(Target::Follower, random_millis(random, 100, 1_000)),
         ),
-        (cut, Fault::CutFollower(Duration::from_secs(14))),
+        (partition_time, Fault::CutFollower(Duration::from_secs(14))),
         (
-            cut + random_millis(random, 2_000, 13_000),
+            partition_time + random_millis(random, 2_000, 13_000),
             Fault::LateProposals,
         ),
         (
-            cut + random_millis(random, 2_000, 13_000),
+            partition_time + random_millis(random, 2_000, 13_000),
             Fault::LateProposals,
         ),
     ]
@@ -133,18 +134,18 @@ fn late_proposals(random: &mut Random) -> FaultSequence {
 
 /// The active controller crashes just as a voter that is missing committed metadata comes back.
 fn controller_crash_while_voter_lags(random: &mut Random) -> FaultSequence {
-    let away = random_millis(random, 1_000, 5_000);
-    let lags = if random.below(2) == 0 {
-        crash(Target::Standby, away)
+    let absence = random_millis(random, 1_000, 5_000);
+    let lag_fault = if random.below(2) == 0 {
+        crash(Target::Standby, absence)
     } else {
-        Fault::Isolate(Target::Standby, away)
+        Fault::Isolate(Target::Standby, absence)
     };
-    let dies = away + random_millis(random, 0, 200);
+    let crash_at = absence + random_millis(random, 0, 200);
     vec![
-        (Duration::ZERO, lags),
-        (Duration::from_millis(100), Fault::ShortTopic(away)),
+        (Duration::ZERO, lag_fault),
+        (Duration::from_millis(100), Fault::ShortTopic(absence)),
         (
-            dies.saturating_sub(Duration::from_millis(100)),
+            crash_at.saturating_sub(Duration::from_millis(100)),
             crash(Target::Controller, random_millis(random, 500, 5_000)),
         ),
     ]
@@ -152,9 +153,9 @@ fn controller_crash_while_voter_lags(random: &mut Random) -> FaultSequence {
 
 /// The active controller is isolated from the other voters, or paused.
 fn isolated_controller(random: &mut Random) -> FaultSequence {
-    let cut = random_millis(random, 2_000, 9_000);
+    let partition_time = random_millis(random, 2_000, 9_000);
     let fault = pick(random, &[Fault::Isolate, Fault::Mute, Fault::Pause]);
-    vec![(Duration::ZERO, fault(Target::Controller, cut))]
+    vec![(Duration::ZERO, fault(Target::Controller, partition_time))]
 }
 
 /// KIP-903: a follower loses data and restarts before its absence is detected.
@@ -198,8 +199,7 @@ fn leader_crash_below_min_isr(random: &mut Random) -> FaultSequence {
 
 /// Returns a random fault sequence that has an effect only if each fetch returns a single batch, or
 /// if a producer uses `acks=1`.
-// RENAME rare_combination random_rare_fault_sequence
-pub(super) fn rare_combination(
+pub(super) fn random_rare_fault_sequence(
     random: &mut Random,
     controllers: usize,
     durability: Durability,
@@ -208,8 +208,8 @@ pub(super) fn rare_combination(
         0 if durability == Durability::PageCache && controllers > 1 => {
             data_loss_after_isr_proposal(random)
         }
-        1 if controllers > 1 => two_candidates(random),
-        2 => unknown_epochs(random),
+        1 if controllers > 1 => competing_candidates(random),
+        2 => divergent_leader_epochs(random),
         _ => isr_join_at_stale_high_watermark(random),
     }
 }
@@ -217,20 +217,20 @@ pub(super) fn rare_combination(
 /// KAFKA-7128: the leader restarts with a stale high watermark. A follower that is missing
 /// committed records has already reached that offset, so it appears to be caught up.
 fn isr_join_at_stale_high_watermark(random: &mut Random) -> FaultSequence {
-    let all = random_millis(random, 3_000, 8_000);
+    let all_crash_at = random_millis(random, 3_000, 8_000);
     let down = random_millis(random, 100, 800);
-    let away = all + down - Duration::from_millis(random.below(80));
-    let slow = random_millis(random, 5, 30);
+    let absence = all_crash_at + down - Duration::from_millis(random.below(80));
+    let slowdown = random_millis(random, 5, 30);
     vec![
-        (Duration::ZERO, crash(Target::Follower, away)),
+        (Duration::ZERO, crash(Target::Follower, absence)),
         (
-            all - Duration::from_millis(1),
-            Fault::Slow(Target::Behind, slow, down * 8),
+            all_crash_at - Duration::from_millis(1),
+            Fault::Slow(Target::Behind, slowdown, down * 8),
         ),
-        (all, Fault::AllCrash(Crash::Process, down)),
+        (all_crash_at, Fault::AllCrash(Crash::Process, down)),
         // Pause the up-to-date follower, so that it races with the lagging follower to catch up.
         (
-            all + down + Duration::from_millis(1),
+            all_crash_at + down + Duration::from_millis(1),
             Fault::Pause(Target::Follower, random_millis(random, 100, 900)),
         ),
     ]
@@ -238,16 +238,15 @@ fn isr_join_at_stale_high_watermark(random: &mut Random) -> FaultSequence {
 
 /// KIP-279: two successive leaders each write unreplicated records in an epoch that the other
 /// leader has never seen.
-// RENAME unknown_epochs divergent_leader_epochs
-fn unknown_epochs(random: &mut Random) -> FaultSequence {
+fn divergent_leader_epochs(random: &mut Random) -> FaultSequence {
     let first = Duration::from_millis(50);
     let second = first + random_millis(random, 1_000, 2_500);
     let third = second + random_millis(random, 1_000, 2_500);
-    let back = third + random_millis(random, 50, 600) - second;
+    let returns_at = third + random_millis(random, 50, 600) - second;
     vec![
         (Duration::ZERO, Fault::CutFollowers(third)),
         (first, crash(Target::Leader, Duration::from_secs(12))),
-        (second, crash(Target::Leader, back)),
+        (second, crash(Target::Leader, returns_at)),
         (
             third,
             crash(Target::Leader, random_millis(random, 800, 3_000)),
@@ -257,13 +256,12 @@ fn unknown_epochs(random: &mut Random) -> FaultSequence {
 
 /// Two voters that cannot reach each other both request the third voter's vote at about the same
 /// time.
-// RENAME two_candidates competing_candidates
-fn two_candidates(random: &mut Random) -> FaultSequence {
+fn competing_candidates(random: &mut Random) -> FaultSequence {
     let time = random_millis(random, 2_000, 6_000);
-    let slow = random_millis(random, 20, 120);
+    let slowdown = random_millis(random, 20, 120);
     vec![
         (Duration::ZERO, Fault::CutPair(0, 1, time)),
-        (Duration::ZERO, Fault::Slow(Target::Node(2), slow, time)),
+        (Duration::ZERO, Fault::Slow(Target::Node(2), slowdown, time)),
         (
             Duration::from_millis(20),
             Fault::AllCrash(Crash::Process, random_millis(random, 50, 300)),
@@ -274,32 +272,34 @@ fn two_candidates(random: &mut Random) -> FaultSequence {
 /// KIP-903: a follower proposed for the ISR loses its data and restarts before the controller
 /// receives the proposal.
 fn data_loss_after_isr_proposal(random: &mut Random) -> FaultSequence {
-    let away = random_millis(random, 3_000, 6_000);
-    let unheard = random_millis(random, 600, 1_800);
-    let lost = away + random_millis(random, 50, 400);
+    let absence = random_millis(random, 3_000, 6_000);
+    let link_delay = random_millis(random, 600, 1_800);
+    let loss_at = absence + random_millis(random, 50, 400);
     let down = random_millis(random, 20, 400);
     let fault = match random.below(2) {
         0 => Fault::Crash(Target::Behind, Crash::Machine, down),
         _ => Fault::Disk(Target::Behind, TransientDiskFault::Gone(down)),
     };
-    let slow = random_millis(random, 5, 20);
+    let slowdown = random_millis(random, 5, 20);
     vec![
-        (Duration::ZERO, crash(Target::Follower, away)),
+        (Duration::ZERO, crash(Target::Follower, absence)),
         (
-            away - Duration::from_millis(100),
-            Fault::Unheard(Target::Leader, unheard),
+            absence - Duration::from_millis(100),
+            Fault::Unheard(Target::Leader, link_delay),
         ),
-        (lost, fault),
+        (loss_at, fault),
         (
-            lost + Duration::from_millis(1),
-            Fault::Slow(Target::Behind, slow, unheard * 2),
+            loss_at + Duration::from_millis(1),
+            Fault::Slow(Target::Behind, slowdown, link_delay * 2),
         ),
     ]
 }
 
 /// Returns a random fault sequence that involves `DeleteRecords`.
-// RENAME deleting_combination random_deletion_sequence
-pub(super) fn deleting_combination(random: &mut Random, durability: Durability) -> FaultSequence {
+pub(super) fn random_deletion_sequence(
+    random: &mut Random,
+    durability: Durability,
+) -> FaultSequence {
     match random.below(3) {
         0 => deletion_while_follower_is_down(random, durability),
         1 => deletion_while_follower_is_partitioned(random),
@@ -309,29 +309,32 @@ pub(super) fn deleting_combination(random: &mut Random, durability: Durability) 
 
 /// Records are deleted while a follower is down, so that its log no longer overlaps the leader's.
 fn deletion_while_follower_is_down(random: &mut Random, durability: Durability) -> FaultSequence {
-    let away = random_millis(random, 9_000, 17_000);
-    let deleted = away - random_millis(random, 20, 1_500);
+    let absence = random_millis(random, 9_000, 17_000);
+    let delete_at = absence - random_millis(random, 20, 1_500);
     let kind = match durability {
         Durability::ProcessesOnly => Crash::Process,
         _ => pick(random, &[Crash::Process, Crash::Machine]),
     };
     vec![
-        (Duration::ZERO, Fault::Crash(Target::Follower, kind, away)),
-        (deleted, Fault::DeleteRecords(Some(100))),
+        (
+            Duration::ZERO,
+            Fault::Crash(Target::Follower, kind, absence),
+        ),
+        (delete_at, Fault::DeleteRecords(Some(100))),
     ]
 }
 
 /// Records are deleted while a follower is partitioned. The follower resets its log to the new
 /// start offset, and may then lose its unflushed data in a crash.
 fn deletion_while_follower_is_partitioned(random: &mut Random) -> FaultSequence {
-    let cut = random_millis(random, 9_000, 16_000);
-    let deleted = cut - random_millis(random, 20, 1_500);
-    let share = pick(random, &[100, 100, 95]);
+    let partition_time = random_millis(random, 9_000, 16_000);
+    let delete_at = partition_time - random_millis(random, 20, 1_500);
+    let percent = pick(random, &[100, 100, 95]);
     vec![
-        (Duration::ZERO, Fault::CutFollower(cut)),
-        (deleted, Fault::DeleteRecords(Some(share))),
+        (Duration::ZERO, Fault::CutFollower(partition_time)),
+        (delete_at, Fault::DeleteRecords(Some(percent))),
         (
-            cut + random_millis(random, 10, 1_500),
+            partition_time + random_millis(random, 10, 1_500),
             Fault::Crash(
                 Target::Behind,
                 Crash::Machine,
@@ -343,11 +346,11 @@ fn deletion_while_follower_is_partitioned(random: &mut Random) -> FaultSequence 
 
 /// The leader crashes right after a deletion, which the next leader must preserve.
 fn leader_crash_after_deletion(random: &mut Random) -> FaultSequence {
-    let dies = random_millis(random, 1, 120);
+    let crash_at = random_millis(random, 1, 120);
     vec![
         (Duration::ZERO, Fault::DeleteRecords(None)),
         (
-            dies,
+            crash_at,
             crash(Target::Leader, random_millis(random, 3_000, 9_000)),
         ),
     ]
@@ -356,22 +359,22 @@ fn leader_crash_after_deletion(random: &mut Random) -> FaultSequence {
 /// KIP-903: a restarted follower catches up batch by batch, and the leader proposes it for the ISR.
 /// The proposal is delayed while the follower loses its data and registers again.
 pub(super) fn data_loss_during_isr_expansion(random: &mut Random) -> FaultSequence {
-    let away = random_millis(random, 3_000, 6_000);
-    let slow = random_millis(random, 5, 20);
-    let unheard = away + random_millis(random, 300, 1_600);
-    let lost = unheard + random_millis(random, 50, 600);
+    let absence = random_millis(random, 3_000, 6_000);
+    let slowdown = random_millis(random, 5, 20);
+    let link_delay = absence + random_millis(random, 300, 1_600);
+    let loss_at = link_delay + random_millis(random, 50, 600);
     vec![
-        (Duration::ZERO, crash(Target::Follower, away)),
+        (Duration::ZERO, crash(Target::Follower, absence)),
         (
-            away - Duration::from_millis(1),
-            Fault::Slow(Target::Behind, slow, Duration::from_secs(6)),
+            absence - Duration::from_millis(1),
+            Fault::Slow(Target::Behind, slowdown, Duration::from_secs(6)),
         ),
         (
-            unheard,
+            link_delay,
             Fault::Unheard(Target::Leader, random_millis(random, 700, 1_800)),
         ),
         (
-            lost,
+            loss_at,
             Fault::Crash(
                 Target::Behind,
                 Crash::Machine,
@@ -380,14 +383,3 @@ pub(super) fn data_loss_during_isr_expansion(random: &mut Random) -> FaultSequen
         ),
     ]
 }
-// RENAME all cut partition_time
-// RENAME all dies crash_at
-// RENAME all all all_crash_at
-// RENAME all away absence
-// RENAME all back returns_at
-// RENAME all unheard link_delay
-// RENAME all lost loss_at
-// RENAME all deleted delete_at
-// RENAME all lags lag_fault
-// RENAME all share percent
-// RENAME all slow slowdown

@@ -5,15 +5,17 @@ use environment_sim::Random;
 use super::plan::{Plan, pick, random_millis};
 
 /// The lowest `log.cleaner.io.max.bytes.per.second` that a plan uses.
-// RENAME THROTTLED THROTTLED_CLEANER_RATE
-const THROTTLED: &str = "20000";
+const THROTTLED_CLEANER_RATE: &str = "20000";
 
 impl Plan {
     /// Adds a compacted topic whose segments roll every few seconds. This topic is never corrupted:
     /// replicas are compacted independently, so a repair would not overwrite the same bytes, and
     /// the simulator could not tell when it has finished.
     pub(super) fn add_compaction(&mut self, random: &mut Random) {
-        let rate = pick(random, &[THROTTLED, "1000000", "1.7976931348623157E308"]);
+        let rate = pick(
+            random,
+            &[THROTTLED_CLEANER_RATE, "1000000", "1.7976931348623157E308"],
+        );
         for line in [
             "log.cleaner.backoff.ms=700".to_owned(),
             "log.initial.task.delay.ms=1000".to_owned(),
@@ -23,7 +25,7 @@ impl Plan {
         }
         let segment_ms = random_millis(random, 700, 5_000).as_millis().to_string();
         let delay_ms = random_millis(random, 100, 3_000).as_millis().to_string();
-        self.compacted = Some(self.configs_with(&[
+        self.compacted_topic_configs = Some(self.topic_configs_with(&[
             ("cleanup.policy", "compact"),
             ("min.cleanable.dirty.ratio", "0.01"),
             ("segment.ms", segment_ms.as_str()),
@@ -34,14 +36,13 @@ impl Plan {
     /// Enables the recreation of a compacted topic during compaction. This requires a throttled
     /// cleaner, which pauses between its steps.
     pub(super) fn add_recreation(&mut self) {
-        let throttled = format!("log.cleaner.io.max.bytes.per.second={THROTTLED}");
+        let throttled = format!("log.cleaner.io.max.bytes.per.second={THROTTLED_CLEANER_RATE}");
         self.recreates_compacted = self.properties.contains(&throttled);
     }
 
     /// Returns the first topic's configuration without its segment settings, extended by
     /// `settings`.
-    // RENAME configs_with topic_configs_with
-    pub(super) fn configs_with(&self, settings: &[(&str, &str)]) -> Vec<(String, String)> {
+    pub(super) fn topic_configs_with(&self, settings: &[(&str, &str)]) -> Vec<(String, String)> {
         let mut configs = self.topics[0].configs.clone();
         configs.retain(|(key, _)| !matches!(key.as_str(), "segment.ms" | "file.delete.delay.ms"));
         let settings = settings.iter().copied();

@@ -13,13 +13,17 @@ impl fmt::Display for Plan {
             self.nodes,
             self.controllers,
             self.durability,
-            if self.unclean { "allowed" } else { "forbidden" },
+            if self.allows_unclean_election {
+                "allowed"
+            } else {
+                "forbidden"
+            },
             self.fault_duration
         )?;
-        if let Some(ensemble) = &self.zookeeper {
-            writeln!(f, "  in ZooKeeper: {ensemble:?}")?;
+        if let Some(zookeeper) = &self.zookeeper {
+            writeln!(f, "  in ZooKeeper: {zookeeper:?}")?;
         }
-        if let Some(memory) = &self.memory {
+        if let Some(memory) = &self.memory_store_faults {
             writeln!(f, "  in memory: {memory:?}")?;
         }
         writeln!(f, "  {}", self.properties.join(" "))?;
@@ -33,14 +37,14 @@ impl fmt::Display for Plan {
         for producer in &self.producers {
             writeln!(f, "  {producer:?}")?;
         }
-        if let Some(again) = self.recreated_topic {
-            writeln!(f, "  {again:?}")?;
+        if let Some(recreated) = self.recreated_topic {
+            writeln!(f, "  {recreated:?}")?;
         }
         writeln!(f, "  {:?}", self.network)?;
-        if let Some(configs) = &self.compacted {
+        if let Some(configs) = &self.compacted_topic_configs {
             writeln!(f, "  a compacted topic: {configs:?}")?;
         }
-        if let Some(retained) = &self.retained {
+        if let Some(retained) = &self.retention_topic {
             writeln!(f, "  a topic with retention: {retained:?}")?;
         }
         for transactor in &self.transactional_producers {
@@ -64,6 +68,3 @@ impl fmt::Display for Plan {
         Ok(())
     }
 }
-// RENAME all ensemble zookeeper
-// RENAME all again recreated
-// RENAME all transactor producer

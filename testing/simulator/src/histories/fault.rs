@@ -178,7 +178,7 @@ impl Fault {
             Self::BadNetwork(_) => "bad network",
             Self::ClockStep(..) => "clock step",
             Self::Drift(..) => "clock drift",
-            Self::Disk(_, trouble) => match trouble {
+            Self::Disk(_, fault) => match fault {
                 TransientDiskFault::Fails(DiskOperation::Read) => "disk: EIO on read",
                 TransientDiskFault::Fails(DiskOperation::Write) => "disk: EIO on write",
                 TransientDiskFault::Fails(_) => "disk: EIO on flush",
@@ -194,7 +194,7 @@ impl Fault {
                 TransientDiskFault::LostIndexes(_) => "disk: lost indexes",
                 TransientDiskFault::CorruptMarker(_) => "disk: corrupt marker",
             },
-            Self::Ensemble(trouble) => match trouble {
+            Self::Ensemble(fault) => match fault {
                 ZookeeperFault::Expired(_) => "ensemble: session expired",
                 ZookeeperFault::CutOff(..) => "ensemble: cut off from it",
                 ZookeeperFault::NoMajority(_) => "ensemble: no majority",
@@ -268,17 +268,17 @@ impl Fault {
             Self::Permission(true),
             Self::Permission(false),
         ];
-        let ensemble = [
+        let zookeeper = [
             ZookeeperFault::Expired(target),
             ZookeeperFault::CutOff(target, zero),
             ZookeeperFault::NoMajority(zero),
             ZookeeperFault::ControllerRemoved,
             ZookeeperFault::LosesReplies(zero),
         ];
-        let disk = disk.map(|trouble| Self::Disk(target, trouble).class());
-        let ensemble = ensemble.map(|trouble| Self::Ensemble(trouble).class());
+        let disk = disk.map(|fault| Self::Disk(target, fault).class());
+        let zookeeper = zookeeper.map(|fault| Self::Ensemble(fault).class());
         let others = others.iter().map(Self::class);
-        let transient = others.chain(disk).chain(ensemble);
+        let transient = others.chain(disk).chain(zookeeper);
         transient.chain(LastingFault::CLASSES).collect()
     }
 }
@@ -292,5 +292,3 @@ pub(super) fn random_target(random: &mut Random, nodes: usize) -> Target {
         _ => Target::Node(usize::try_from(random.below(nodes as u64)).unwrap_or(0)),
     }
 }
-// RENAME all trouble fault
-// RENAME all ensemble zookeeper

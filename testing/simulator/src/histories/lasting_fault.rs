@@ -62,8 +62,7 @@ pub enum LastingFault {
 
 impl LastingFault {
     /// The first plan edition that includes lasting faults.
-    // RENAME EDITION FIRST_EDITION
-    pub(crate) const EDITION: u32 = 16;
+    pub(crate) const FIRST_EDITION: u32 = 16;
 
     /// The counter names of these faults in the run statistics.
     pub(crate) const CLASSES: [&str; 13] = [

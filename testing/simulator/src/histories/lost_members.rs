@@ -11,25 +11,25 @@ use super::plan::{Durability, Plan};
 impl Plan {
     /// Adds randomly timed faults, which only occasionally coincide with a pending ISR expansion.
     pub(super) fn add_losses_during_expansion(&mut self, random: &mut Random) {
-        if !self.may_lose_members() || random.below(2) == 0 {
+        if !self.allows_follower_data_loss() || random.below(2) == 0 {
             return;
         }
-        let one_by_one = "replica.fetch.max.bytes=1".to_owned();
-        if !self.properties.contains(&one_by_one) {
-            self.properties.push(one_by_one);
+        let single_batch_fetches = "replica.fetch.max.bytes=1".to_owned();
+        if !self.properties.contains(&single_batch_fetches) {
+            self.properties.push(single_batch_fetches);
         }
         for _ in 0..2 {
             let at = self.random_loss_time(random);
-            let together = data_loss_during_isr_expansion(random).into_iter();
+            let sequence = data_loss_during_isr_expansion(random).into_iter();
             self.faults
-                .extend(together.map(|(after, fault)| (at + after, fault)));
+                .extend(sequence.map(|(after, fault)| (at + after, fault)));
         }
     }
 
     /// Adds faults that control when the leader requests the ISR expansion, so that the data loss
     /// usually happens while the request is pending.
     pub(super) fn add_stale_expansions(&mut self, random: &mut Random) {
-        if !self.may_lose_members() {
+        if !self.allows_follower_data_loss() {
             return;
         }
         for _ in 0..2 {
@@ -38,8 +38,7 @@ impl Plan {
         }
     }
 
-    // RENAME may_lose_members allows_follower_data_loss
-    fn may_lose_members(&self) -> bool {
+    fn allows_follower_data_loss(&self) -> bool {
         self.durability == Durability::PageCache && self.controllers > 1
     }
 
@@ -48,5 +47,3 @@ impl Plan {
         random.between(Duration::from_secs(2), last)
     }
 }
-// RENAME all one_by_one single_batch_fetches
-// RENAME all together sequence

@@ -9,21 +9,23 @@ use super::fault::Fault;
 use super::plan::random_millis;
 
 /// One in this many histories without ZooKeeper uses the in-memory store.
-// RENAME ONE_IN MEMORY_STORE_ONE_IN
-const ONE_IN: u64 = 6;
+const MEMORY_STORE_ONE_IN: u64 = 6;
 
 /// Returns the store's fault settings if this history uses it, and adds controller failovers to
 /// `faults`.
 pub(super) fn plan_memory_store(
     random: &mut Random,
-    faulty_for: Duration,
+    fault_duration: Duration,
     faults: &mut Vec<(Duration, Fault)>,
 ) -> Option<MemoryFaults> {
-    if random.below(ONE_IN) > 0 {
+    if random.below(MEMORY_STORE_ONE_IN) > 0 {
         return None;
     }
     for _ in 0..1 + random.below(5) {
-        let at = random.between(Duration::from_secs(1), faulty_for - Duration::from_secs(2));
+        let at = random.between(
+            Duration::from_secs(1),
+            fault_duration - Duration::from_secs(2),
+        );
         faults.push((at, Fault::Deposed));
     }
     // Partial commits stay disabled: the in-memory store would split a commit at points where
@@ -33,4 +35,3 @@ pub(super) fn plan_memory_store(
         ..MemoryFaults::default()
     })
 }
-// RENAME all faulty_for fault_duration

@@ -13,11 +13,10 @@ use super::plan::{Plan, pick, random_millis};
 use super::run::Run;
 use crate::audit_log;
 use crate::checkers::AuditChecker;
-use crate::clients::{Acl, AdminOperation, AppliedPermission, GUARDED};
+use crate::clients::{Acl, AdminOperation, AppliedPermission, PROTECTED_TOPIC};
 
 /// Resources without ACLs are open to everyone, so clients of other topics need no ACLs.
-// RENAME AUTHORIZER AUTHORIZER_SETTINGS
-const AUTHORIZER: [&str; 2] = [
+const AUTHORIZER_SETTINGS: [&str; 2] = [
     "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
     "allow.everyone.if.no.acl.found=true",
 ];
@@ -50,7 +49,7 @@ impl Plan {
     /// authentication.
     pub(super) fn restrict_brokers(&mut self, random: &mut Random) {
         self.restricts_brokers =
-            self.has_permissions && self.memory.is_none() && random.below(2) == 0;
+            self.uses_acls && self.memory_store_faults.is_none() && random.below(2) == 0;
         if self.restricts_brokers {
             self.properties.push(BROKER_LOGIN.to_owned());
         }
@@ -59,13 +58,13 @@ impl Plan {
     /// Adds requests for the audit checker. In half of the plans, the write permission is revoked
     /// by adding a deny ACL.
     pub(super) fn add_audited_requests(&mut self, random: &mut Random) {
-        self.sends_audited_requests = self.has_permissions;
-        self.revokes_with_deny_acl = self.has_permissions && random.below(2) == 0;
+        self.sends_audited_requests = self.uses_acls;
+        self.revokes_with_deny_acl = self.uses_acls && random.below(2) == 0;
     }
 
     /// Returns the audit checker for this plan, or `None` if it has no authorizer.
     pub(super) fn audit_checker(&self) -> Option<AuditChecker> {
-        self.has_permissions.then(|| match self.memory {
+        self.uses_acls.then(|| match self.memory_store_faults {
             None => AuditChecker::with_authentication(),
             Some(_) => AuditChecker::without_authentication(),
         })
@@ -78,22 +77,23 @@ impl Plan {
         if self.zookeeper.is_some() {
             return;
         }
-        self.properties.extend(AUTHORIZER.map(str::to_owned));
-        self.has_permissions = true;
+        self.properties
+            .extend(AUTHORIZER_SETTINGS.map(str::to_owned));
+        self.uses_acls = true;
         let last = self.fault_duration - Duration::from_secs(1);
-        let moments: Vec<Duration> = self.faults.iter().map(|(at, _)| *at).collect();
+        let fault_times: Vec<Duration> = self.faults.iter().map(|(at, _)| *at).collect();
         let changes = 4 + random.below(8);
         let mut changes: Vec<Duration> = (0..changes)
             .map(|_| match random.below(2) {
                 0 => random.between(Duration::from_secs(2), last),
-                _ => (pick(random, &moments) + random_millis(random, 0, 4_000)).min(last),
+                _ => (pick(random, &fault_times) + random_millis(random, 0, 4_000)).min(last),
             })
             .collect();
         changes.sort_unstable();
         let changes = changes.into_iter().enumerate();
         let changes = changes.map(|(number, at)| (at, Fault::Permission(number % 2 == 1)));
         self.faults.extend(changes);
-        if self.memory.is_none() {
+        if self.memory_store_faults.is_none() {
             self.properties.extend(SASL_SETTINGS.map(str::to_owned));
         }
     }
@@ -121,13 +121,13 @@ fn allows_write(image: &Image) -> bool {
 impl PermissionTracker {
     /// Updates the state from the newest controller image and the brokers' images.
     fn update(&mut self, newest: &Image, brokers: &[(usize, Image)], nodes: usize, now: Instant) {
-        let (position, given) = (newest.position(), allows_write(newest));
+        let (position, is_granted) = (newest.position(), allows_write(newest));
         let before = self.newest;
         if before.is_some_and(|(before, _)| before > position) {
             return;
         }
-        self.newest = Some((position, given));
-        if before.is_none_or(|(_, before)| before != given) {
+        self.newest = Some((position, is_granted));
+        if before.is_none_or(|(_, before)| before != is_granted) {
             self.changed_at = Some(position);
             self.nodes.clear();
             self.applied = None;
@@ -136,37 +136,34 @@ impl PermissionTracker {
             return;
         }
         let has_applied = |image: &Image| {
-            Some(image.position()) >= self.changed_at && allows_write(image) == given
+            Some(image.position()) >= self.changed_at && allows_write(image) == is_granted
         };
         let applied = brokers.iter().filter(|(_, image)| has_applied(image));
         self.nodes.extend(applied.map(|(node, _)| *node));
         if self.nodes.len() == nodes {
             let since = now;
-            self.applied = Some(AppliedPermission {
-                is_granted: given,
-                since,
-            });
+            self.applied = Some(AppliedPermission { is_granted, since });
         }
     }
 }
 
 impl Run {
     pub(super) fn create_guarded_topic(&self) {
-        if self.plan.has_permissions {
+        if self.plan.uses_acls {
             let create = AdminOperation::CreateTopic {
-                topic: GUARDED.into(),
+                topic: PROTECTED_TOPIC.into(),
                 partitions: 1,
                 replication_factor: 3,
                 configs: self.plan.ledger_configs(),
             };
-            let acls =
-                [Acl::GUARD, Acl::ALLOW_WRITE].map(|acl| AdminOperation::CreateAcls(vec![acl]));
+            let acls = [Acl::PLACEHOLDER, Acl::ALLOW_WRITE]
+                .map(|acl| AdminOperation::CreateAcls(vec![acl]));
             self.clients
                 .submit_in_order([create].into_iter().chain(acls));
         }
         if self.plan.restricts_brokers {
             self.clients
-                .submit(AdminOperation::CreateAcls(Acl::restricting_brokers()));
+                .submit(AdminOperation::CreateAcls(Acl::broker_restrictions()));
         }
     }
 
@@ -182,11 +179,11 @@ impl Run {
             // No ACL allows these two changes to the protected topic, so they must be denied.
             self.clients.submit_in_order([
                 AdminOperation::CreatePartitions {
-                    topic: GUARDED.into(),
+                    topic: PROTECTED_TOPIC.into(),
                     partitions: 2,
                 },
                 AdminOperation::SetTopicConfig {
-                    topic: GUARDED.into(),
+                    topic: PROTECTED_TOPIC.into(),
                     key: "max.message.bytes".into(),
                     value: "500000".into(),
                 },
@@ -212,14 +209,14 @@ impl Run {
     }
 
     pub(super) fn start_permission_probes(&self) {
-        if self.plan.has_permissions {
+        if self.plan.uses_acls {
             self.clients.start_permission_probes();
         }
     }
 
     /// Tells the clients which permission state all brokers have applied.
     pub(super) fn track_permission(&mut self) {
-        if !self.plan.has_permissions {
+        if !self.plan.uses_acls {
             return;
         }
         let (newest, brokers) = self.images();
@@ -230,20 +227,16 @@ impl Run {
         self.clients.set_applied_permission(self.permission.applied);
     }
 
-    // RENAME count_permission_uses count_authorization_results
-    pub(super) fn count_permission_uses(&mut self) {
+    pub(super) fn count_authorization_results(&mut self) {
         let uses = [
             self.clients.allowed_requests(),
             self.clients.denied_requests(),
         ];
         let names = ["a permission used", "a permission refused"];
-        for (what, count) in names.into_iter().zip(uses) {
+        for (name, count) in names.into_iter().zip(uses) {
             if count > 0 {
-                self.outcome.counters.insert(what, count);
+                self.outcome.counters.insert(name, count);
             }
         }
     }
 }
-// RENAME all given is_granted
-// RENAME all what name
-// RENAME all moments fault_times

@@ -10,7 +10,9 @@ use environment_sim::{Crash, DiskOperation, NetworkSettings, Random, SimZookeepe
 use metadata_store::MemoryFaults;
 
 use super::availability::{self, AvailabilityPlan};
-use super::combination::{combination, deleting_combination, rare_combination};
+use super::combination::{
+    random_deletion_sequence, random_fault_sequence, random_rare_fault_sequence,
+};
 use super::fault::{Fault, Target, TransientDiskFault, random_target};
 use super::lasting_fault::LastingFault;
 use super::retention::RetainedTopic;
@@ -68,8 +70,7 @@ pub struct RecreatedTopicPlan {
 }
 
 /// The latest version of the plan generator, which is used by default.
-// RENAME EDITION LATEST_EDITION
-pub const EDITION: u32 = 17;
+pub const LATEST_EDITION: u32 = 17;
 
 /// The cluster, clients and faults of a history.
 #[derive(Clone, PartialEq, Debug)]
@@ -84,13 +85,11 @@ pub struct Plan {
     /// controller.
     pub zookeeper: Option<SimZookeeperSettings>,
     /// The faults of the in-memory store, if the cluster uses it instead of a quorum.
-    // RENAME memory memory_store_faults
-    pub memory: Option<MemoryFaults>,
+    pub memory_store_faults: Option<MemoryFaults>,
     pub durability: Durability,
     /// Whether unclean leader election is enabled. Acknowledged records may then be lost, but all
     /// other invariants hold.
-    // RENAME unclean allows_unclean_election
-    pub unclean: bool,
+    pub allows_unclean_election: bool,
     /// `server.properties` lines for all nodes.
     pub properties: Vec<String>,
     pub topics: Vec<TopicPlan>,
@@ -98,31 +97,25 @@ pub struct Plan {
     /// Whether consumers set `client.rack` and fetch from followers.
     pub follower_reads: bool,
     /// Whether the consumer group workload runs.
-    // RENAME group has_consumer_group
-    pub group: bool,
+    pub has_consumer_group: bool,
     /// The network settings in the absence of faults.
     pub network: NetworkSettings,
     /// The minimum and maximum duration of a flush.
-    // RENAME flush flush_latency
-    pub flush: (Duration, Duration),
+    pub flush_latency: (Duration, Duration),
     /// The duration of the fault phase.
     pub fault_duration: Duration,
     /// The topic that is deleted and recreated, if any.
     pub recreated_topic: Option<RecreatedTopicPlan>,
     /// The settings of the compacted topic, if any.
-    // RENAME compacted compacted_topic_configs
-    pub compacted: Option<Vec<(String, String)>>,
+    pub compacted_topic_configs: Option<Vec<(String, String)>>,
     /// The topic that exercises retention, if any.
-    // RENAME retained retention_topic
-    pub retained: Option<RetainedTopic>,
+    pub retention_topic: Option<RetainedTopic>,
     /// Whether `__consumer_offsets` rolls segments often enough to be compacted.
-    // RENAME compacts_groups compacts_offsets_topic
-    pub compacts_groups: bool,
+    pub compacts_offsets_topic: bool,
     /// The transactional producers.
     pub transactional_producers: Vec<TransactionalProducerPlan>,
     /// Whether the plan grants and revokes a write permission through ACLs.
-    // RENAME has_permissions uses_acls
-    pub has_permissions: bool,
+    pub uses_acls: bool,
     /// Whether brokers have only `ClusterAction`, instead of being super users.
     pub restricts_brokers: bool,
     /// Whether the permission is revoked by adding a deny ACL, instead of deleting the allow ACL.
@@ -140,8 +133,8 @@ pub struct Plan {
     pub faults: Vec<(Duration, Fault)>,
 }
 
-pub(super) fn random_millis(random: &mut Random, least: u64, most: u64) -> Duration {
-    Duration::from_millis(least + random.below(most - least + 1))
+pub(super) fn random_millis(random: &mut Random, min: u64, max: u64) -> Duration {
+    Duration::from_millis(min + random.below(max - min + 1))
 }
 
 pub(super) fn pick<T: Copy>(random: &mut Random, choices: &[T]) -> T {
@@ -152,7 +145,7 @@ impl Plan {
     /// Returns the plan of a seed in the newest edition.
     #[must_use]
     pub fn from_seed(seed: u64) -> Self {
-        Self::from_edition(EDITION, seed)
+        Self::from_edition(LATEST_EDITION, seed)
     }
 
     /// Returns the plan of a seed in the given edition, without the additions of later editions.
@@ -160,7 +153,9 @@ impl Plan {
     pub fn from_edition(edition: u32, seed: u64) -> Self {
         let random = &mut Random::new(seed);
         let mut plan = Self::first_edition(seed, random);
-        if edition >= LastingFault::EDITION && seed.is_multiple_of(availability::ONE_IN) {
+        if edition >= LastingFault::FIRST_EDITION
+            && seed.is_multiple_of(availability::SEED_INTERVAL)
+        {
             return plan.with_lasting_faults(random);
         }
         if edition >= 2 {
@@ -185,10 +180,11 @@ impl Plan {
             plan.add_slow_disks(random);
         }
         if edition >= 8 && plan.zookeeper.is_none() {
-            plan.memory = memory::plan_memory_store(random, plan.fault_duration, &mut plan.faults);
+            plan.memory_store_faults =
+                memory::plan_memory_store(random, plan.fault_duration, &mut plan.faults);
         }
         if edition >= 9
-            && let Some(memory) = &mut plan.memory
+            && let Some(memory) = &mut plan.memory_store_faults
         {
             memory.unknown_one_in = 10 + random.below(50);
         }
@@ -244,36 +240,36 @@ impl Plan {
             ..NetworkSettings::default()
         };
         let flush = (Duration::from_micros(200), random_millis(random, 1, 20));
-        let faulty_for = random_millis(random, 57_000, 64_000);
-        let mut faults = random_faults(random, faulty_for, (nodes, controllers), durability);
-        let ensemble = zookeeper::plan_zookeeper(seed, faulty_for, &mut faults);
+        let fault_duration = random_millis(random, 57_000, 64_000);
+        let mut faults = random_faults(random, fault_duration, (nodes, controllers), durability);
+        let zookeeper_settings = zookeeper::plan_zookeeper(seed, fault_duration, &mut faults);
         faults.sort_by_key(|(at, _)| *at);
         Self {
             seed,
             nodes,
-            controllers: if ensemble.is_some() {
+            controllers: if zookeeper_settings.is_some() {
                 nodes
             } else {
                 controllers
             },
-            zookeeper: ensemble,
-            memory: None,
+            zookeeper: zookeeper_settings,
+            memory_store_faults: None,
             durability,
-            unclean,
+            allows_unclean_election: unclean,
             properties,
             topics,
             producers,
             follower_reads: random.below(2) == 0,
-            group: random.below(3) == 0 && !unclean,
+            has_consumer_group: random.below(3) == 0 && !unclean,
             network,
-            flush,
-            fault_duration: faulty_for,
+            flush_latency: flush,
+            fault_duration,
             recreated_topic: None,
-            compacted: None,
-            retained: None,
-            compacts_groups: false,
+            compacted_topic_configs: None,
+            retention_topic: None,
+            compacts_offsets_topic: false,
             transactional_producers: Vec::new(),
-            has_permissions: false,
+            uses_acls: false,
             restricts_brokers: false,
             revokes_with_deny_acl: false,
             sends_audited_requests: false,
@@ -307,9 +303,9 @@ impl Plan {
         for _ in 0..1 + random.below(2) {
             let last = self.fault_duration - Duration::from_secs(15);
             let at = random.between(Duration::from_secs(2), last);
-            let together = rare_combination(random, self.controllers, self.durability);
+            let sequence = random_rare_fault_sequence(random, self.controllers, self.durability);
             self.faults.extend(
-                together
+                sequence
                     .into_iter()
                     .map(|(after, fault)| (at + after, fault)),
             );
@@ -319,7 +315,7 @@ impl Plan {
     /// Adds disk corruption. Frequent scrubbing finds it within seconds, and frequent flushes
     /// provide flushed data to corrupt.
     fn add_corruption(&mut self, random: &mut Random) {
-        if self.unclean || random.below(4) > 0 {
+        if self.allows_unclean_election || random.below(4) > 0 {
             return;
         }
         for line in [
@@ -337,9 +333,9 @@ impl Plan {
                 TransientDiskFault::Misdirected,
                 TransientDiskFault::LostWrite,
             ];
-            let trouble = pick(random, &choices);
+            let disk_fault = pick(random, &choices);
             let target = random_target(random, self.nodes);
-            self.faults.push((at, Fault::Disk(target, trouble)));
+            self.faults.push((at, Fault::Disk(target, disk_fault)));
         }
     }
 }
@@ -347,9 +343,11 @@ impl Plan {
 impl Plan {
     /// Returns whether the plan injects disk corruption.
     pub(super) fn has_corruption(&self) -> bool {
-        let is_damage =
-            |fault: &Fault| matches!(fault, Fault::Disk(_, trouble) if trouble.is_corruption());
-        self.faults.iter().any(|(_, fault)| is_damage(fault))
+        let is_corruption = |fault: &Fault| {
+            matches!(fault,
+            Fault::Disk(_, disk_fault) if disk_fault.is_corruption())
+        };
+        self.faults.iter().any(|(_, fault)| is_corruption(fault))
     }
 
     /// Adds `DeleteRecords` requests, and rolls segments often enough for files to be deleted.
@@ -360,26 +358,26 @@ impl Plan {
             return;
         }
         let topic = &mut self.topics[0];
-        for (key, least, most) in [
+        for (key, min, max) in [
             ("segment.ms", 1_000, 8_000),
             ("file.delete.delay.ms", 100, 3_000),
         ] {
-            let value = random_millis(random, least, most).as_millis().to_string();
+            let value = random_millis(random, min, max).as_millis().to_string();
             topic.configs.push((key.to_owned(), value));
         }
         for _ in 0..1 + random.below(5) {
             let last = self.fault_duration - Duration::from_secs(1);
             let at = random.between(Duration::from_secs(5), last);
-            let share = pick(random, &[None, None, Some(100)]);
-            self.faults.push((at, Fault::DeleteRecords(share)));
+            let percent = pick(random, &[None, None, Some(100)]);
+            self.faults.push((at, Fault::DeleteRecords(percent)));
         }
         for _ in 0..1 + random.below(2) {
             let last = self.fault_duration - Duration::from_secs(18);
             let at = random.between(Duration::from_secs(5), last);
-            let together = deleting_combination(random, self.durability);
-            let together = together.into_iter();
+            let sequence = random_deletion_sequence(random, self.durability);
+            let sequence = sequence.into_iter();
             self.faults
-                .extend(together.map(|(after, fault)| (at + after, fault)));
+                .extend(sequence.map(|(after, fault)| (at + after, fault)));
         }
     }
 }
@@ -393,12 +391,12 @@ impl Plan {
         for _ in 0..1 + random.below(2) {
             let last = self.fault_duration - Duration::from_secs(5);
             let at = random.between(Duration::from_secs(2), last);
-            let trouble = TransientDiskFault::KeepsNoPace(random_millis(random, 1_000, 16_000));
+            let disk_fault = TransientDiskFault::KeepsNoPace(random_millis(random, 1_000, 16_000));
             let target = match random.below(2) {
                 0 => Target::Leader,
                 _ => random_target(random, self.nodes),
             };
-            self.faults.push((at, Fault::Disk(target, trouble)));
+            self.faults.push((at, Fault::Disk(target, disk_fault)));
         }
     }
 }
@@ -496,29 +494,35 @@ fn random_properties(random: &mut Random, durability: Durability) -> Vec<String>
 
 fn random_faults(
     random: &mut Random,
-    faulty_for: Duration,
+    fault_duration: Duration,
     (nodes, controllers): (usize, usize),
     durability: Durability,
 ) -> Vec<(Duration, Fault)> {
     let count = 4 + random.below(12);
     let mut faults: Vec<(Duration, Fault)> = (0..count)
         .map(|_| {
-            let at = random.between(Duration::from_secs(1), faulty_for - Duration::from_secs(2));
+            let at = random.between(
+                Duration::from_secs(1),
+                fault_duration - Duration::from_secs(2),
+            );
             (at, random_fault(random, nodes, controllers, durability))
         })
         .collect();
     for _ in 0..1 + random.below(3) {
-        let last = faulty_for - Duration::from_secs(15);
+        let last = fault_duration - Duration::from_secs(15);
         let at = random.between(Duration::from_secs(2), last);
-        let together = combination(random, controllers, durability);
+        let sequence = random_fault_sequence(random, controllers, durability);
         faults.extend(
-            together
+            sequence
                 .into_iter()
                 .map(|(after, fault)| (at + after, fault)),
         );
     }
     for _ in 0..random.below(8) {
-        let at = random.between(Duration::from_secs(8), faulty_for - Duration::from_secs(1));
+        let at = random.between(
+            Duration::from_secs(8),
+            fault_duration - Duration::from_secs(1),
+        );
         faults.push((at, Fault::LateProposals));
     }
     faults
@@ -580,25 +584,16 @@ fn random_disk_fault(
     durability: Durability,
 ) -> Fault {
     let time = random_millis(random, 500, 6_000);
-    let may_lose = durability == Durability::PageCache && controllers > 1;
-    let trouble = match random.below(10) {
+    let may_lose_data = durability == Durability::PageCache && controllers > 1;
+    let disk_fault = match random.below(10) {
         0 | 1 => TransientDiskFault::Slow(time),
         2 => TransientDiskFault::Full(time),
-        3 if may_lose => TransientDiskFault::Fails(DiskOperation::Read),
-        4 if may_lose => TransientDiskFault::Fails(DiskOperation::Write),
-        5 if may_lose => TransientDiskFault::Fails(DiskOperation::Flush),
-        6 if may_lose => TransientDiskFault::Gone(time),
-        7 if may_lose => TransientDiskFault::Stale(time),
+        3 if may_lose_data => TransientDiskFault::Fails(DiskOperation::Read),
+        4 if may_lose_data => TransientDiskFault::Fails(DiskOperation::Write),
+        5 if may_lose_data => TransientDiskFault::Fails(DiskOperation::Flush),
+        6 if may_lose_data => TransientDiskFault::Gone(time),
+        7 if may_lose_data => TransientDiskFault::Stale(time),
         _ => TransientDiskFault::Slow(time),
     };
-    Fault::Disk(target, trouble)
+    Fault::Disk(target, disk_fault)
 }
-// RENAME all least min
-// RENAME all most max
-// RENAME all faulty_for fault_duration
-// RENAME all ensemble zookeeper_settings
-// RENAME all together sequence
-// RENAME all trouble disk_fault
-// RENAME all is_damage is_corruption
-// RENAME all share percent
-// RENAME all may_lose may_lose_data

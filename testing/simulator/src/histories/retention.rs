@@ -7,8 +7,7 @@ use environment_sim::Random;
 use super::plan::{Plan, pick, random_millis};
 
 /// The topic whose producers exceed its retention limits.
-// RENAME RETAINED RETENTION_TOPIC
-pub const RETAINED: &str = "retained";
+pub const RETENTION_TOPIC: &str = "retained";
 
 /// The retention limits.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -46,28 +45,30 @@ impl Plan {
         let bytes_max = limits.bytes_max.to_string();
         let segment_ms = random_millis(random, 300, 3_000).as_millis().to_string();
         let delay_ms = random_millis(random, 100, 3_000).as_millis().to_string();
-        let both = [
+        let limit_configs = [
             ("retention.ms", age_max.as_str()),
             ("retention.bytes", bytes_max.as_str()),
         ];
-        let files = [
+        let segment_configs = [
             ("segment.ms", segment_ms.as_str()),
             ("file.delete.delay.ms", delay_ms.as_str()),
         ];
-        let configs = self.configs_with(&[both, files].concat());
-        self.retained = Some(RetainedTopic { limits, configs });
-        if let Some(compacted) = &mut self.compacted {
+        let configs = self.topic_configs_with(&[limit_configs, segment_configs].concat());
+        self.retention_topic = Some(RetainedTopic { limits, configs });
+        if let Some(compacted) = &mut self.compacted_topic_configs {
             let mut set = |key: &str, value: &str| {
-                compacted.retain(|(known, _)| known != key);
+                compacted.retain(|(existing, _)| existing != key);
                 compacted.push((key.to_owned(), value.to_owned()));
             };
             set("delete.retention.ms", DELETE_RETENTION_MS);
             if limits.applies_to_compacted {
                 set("cleanup.policy", "compact,delete");
-                both.iter().for_each(|(key, value)| set(key, value));
+                limit_configs
+                    .iter()
+                    .for_each(|(key, value)| set(key, value));
             }
         }
-        if self.group && !self.has_corruption() {
+        if self.has_consumer_group && !self.has_corruption() {
             let roll_ms = pick(random, &[2_000, 5_000, 9_000]);
             for line in [
                 format!("log.roll.ms={roll_ms}"),
@@ -75,13 +76,10 @@ impl Plan {
             ] {
                 self.properties.push(line);
             }
-            self.compacts_groups = true;
+            self.compacts_offsets_topic = true;
         }
     }
 }
 
 /// 30 days.
 const DELETE_RETENTION_MS: &str = "2592000000";
-// RENAME all known existing
-// RENAME all both limit_configs
-// RENAME all files segment_configs

@@ -86,8 +86,7 @@ enum Action {
 /// A graceful shutdown in progress.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 struct Shutdown {
-    // RENAME part component
-    part: usize,
+    component: usize,
     since: Instant,
     downtime: Duration,
     /// Whether the shutdown is part of a rolling restart.
@@ -117,21 +116,18 @@ pub struct Run {
     pub(super) audit: Option<AuditChecker>,
     segment_caches: Vec<SegmentCache>,
     actions: BTreeMap<(Instant, u64), Action>,
-    // RENAME next next_action_id
-    next: u64,
+    next_action_id: u64,
     stopping: BTreeMap<usize, Shutdown>,
     /// The nodes that have lost data since the cluster was last fully in sync.
     data_losses: BTreeMap<usize, DataLoss>,
     disk_copies: BTreeMap<usize, DiskCopy>,
     /// Nodes whose index files are deleted before their next start.
-    // RENAME losing_indexes pending_index_losses
-    losing_indexes: BTreeSet<usize>,
+    pending_index_losses: BTreeSet<usize>,
     /// Deadline for recreating the compacted topic. Until then, the start of its compaction
     /// triggers the recreation.
     recreate_until: Option<Instant>,
     /// The largest amount by which any node's wall clock has been ahead of the true time.
-    // RENAME clocks_ahead max_clock_skew
-    clocks_ahead: Duration,
+    max_clock_skew: Duration,
     /// The partition states last written to the trace, by partition name.
     traced_partitions: BTreeMap<String, String>,
     /// The metadata position at which `traced_partitions` was last updated.
@@ -163,7 +159,7 @@ impl Run {
         let simulation = SimulationSettings {
             seed: plan.seed,
             network: plan.network.clone(),
-            flush: plan.flush,
+            flush: plan.flush_latency,
             keeps_trace,
             repeats: &[ALTER_PARTITION],
             request_bytes_in_flight_max: request_memory
@@ -175,8 +171,8 @@ impl Run {
             properties: plan.properties.join("\n"),
             simulation,
         };
-        let mut cluster = match (plan.zookeeper, plan.memory) {
-            (Some(ensemble), _) => Cluster::on_zookeeper(&settings, ensemble),
+        let mut cluster = match (plan.zookeeper, plan.memory_store_faults) {
+            (Some(zookeeper), _) => Cluster::on_zookeeper(&settings, zookeeper),
             (None, Some(memory)) => Cluster::in_memory(&settings, plan.controllers, memory),
             (None, None) => Cluster::with_controllers(&settings, plan.controllers),
         };
@@ -184,7 +180,7 @@ impl Run {
         let (clients_process, clients) = cluster.start_clients(recorder.clone());
         let random = cluster.simulation.random().fork(0x00fa_0175);
         // Discard the counts of the previous history on this thread.
-        let _ = branches::take();
+        let _ = branches::take_counts();
         let mut faults = plan.faults.iter().map(|(_, fault)| fault);
         let has_wrong_clocks =
             faults.any(|it| matches!(it, Fault::ClockStep(..) | Fault::Drift(..)));
@@ -196,17 +192,20 @@ impl Run {
             group: None,
             recorder,
             checker: ClusterChecker::default(),
-            scan_checker: ReplicasServeSameData::new(plan.unclean, has_wrong_clocks),
+            scan_checker: ReplicasServeSameData::new(
+                plan.allows_unclean_election,
+                has_wrong_clocks,
+            ),
             audit: plan.audit_checker(),
             segment_caches: (0..plan.nodes).map(|_| SegmentCache::default()).collect(),
             actions: BTreeMap::new(),
-            next: 0,
+            next_action_id: 0,
             stopping: BTreeMap::new(),
             data_losses: BTreeMap::new(),
             disk_copies: BTreeMap::new(),
-            losing_indexes: BTreeSet::new(),
+            pending_index_losses: BTreeSet::new(),
             recreate_until: None,
-            clocks_ahead: Duration::ZERO,
+            max_clock_skew: Duration::ZERO,
             traced_partitions: BTreeMap::new(),
             traced_position: None,
             random,
@@ -229,27 +228,23 @@ impl Run {
     }
 
     fn schedule(&mut self, after: Duration, action: Action) {
-        self.next += 1;
-        let key = (self.now() + after, self.next);
+        self.next_action_id += 1;
+        let key = (self.now() + after, self.next_action_id);
         self.actions.insert(key, action);
     }
 
-    // RENAME count increment_counter
-    // RENAME local what name
-    fn count(&mut self, what: &'static str) {
-        *self.outcome.counters.entry(what).or_default() += 1;
+    fn increment_counter(&mut self, name: &'static str) {
+        *self.outcome.counters.entry(name).or_default() += 1;
     }
 
-    // RENAME local what message
-    fn note(&mut self, what: String) {
-        self.cluster.simulation.note(format_args!("{what}"));
+    fn note(&mut self, message: String) {
+        self.cluster.simulation.note(format_args!("{message}"));
         let now = self.now();
-        self.recorder.note(now, what);
+        self.recorder.note(now, message);
     }
 
-    // RENAME local what violation
-    fn report_violation(&mut self, what: String) {
-        self.outcome.violations.push(what);
+    fn report_violation(&mut self, violation: String) {
+        self.outcome.violations.push(violation);
     }
 
     fn has_violations(&self) -> bool {
@@ -273,50 +268,52 @@ impl Run {
                     .cluster
                     .controller(member)
                     .is_some_and(|it| it.is_active()),
-                quorum_leader: self.leader_known_to(member),
+                quorum_leader: self.known_controller_leader(member),
                 incarnation: broker.map(|it| it.incarnation()),
                 has_lost_data: self
                     .data_losses
                     .get(&member)
                     .is_some_and(|loss| !loss.is_reported),
-                compacts_groups: self.plan.compacts_groups,
+                compacts_offsets_topic: self.plan.compacts_offsets_topic,
             }
         });
         ClusterView {
             nodes: nodes.collect(),
             now: self.now(),
             wall: self.cluster.simulation.wall(),
-            clocks_ahead: self.clocks_ahead,
+            max_clock_skew: self.max_clock_skew,
             deletions: self.clients.deletions(),
-            retention: self.plan.retained.as_ref().map(|it| it.limits),
+            retention: self.plan.retention_topic.as_ref().map(|it| it.limits),
         }
     }
 
     /// Returns the newest controller epoch that a node knows, and the leader of that epoch. With
     /// ZooKeeper, epoch and leader are read separately, so only the active controller's pair is
     /// reliable.
-    // RENAME leader_known_to known_controller_leader
-    fn leader_known_to(&self, member: usize) -> Option<(ControllerEpoch, Option<BrokerId>)> {
+    fn known_controller_leader(
+        &self,
+        member: usize,
+    ) -> Option<(ControllerEpoch, Option<BrokerId>)> {
         let controller = self.cluster.controller(member)?;
-        let counts = self.plan.zookeeper.is_none() || controller.is_active();
-        counts.then(|| controller.leader())
+        let is_reliable = self.plan.zookeeper.is_none() || controller.is_active();
+        is_reliable.then(|| controller.leader())
     }
 
     /// Marks a loss as reported once the node has registered again.
-    // RENAME local run incarnation
     fn update_reported_losses(&mut self) {
         if self.data_losses.values().all(|loss| loss.is_reported) {
             return;
         }
         let view = self.view();
         let image = view.newest_image();
-        let registered = |member: usize, run| {
+        let registered = |member: usize, incarnation| {
             let broker = image.and_then(|image| image.broker(view.nodes[member].id));
-            broker.is_some_and(|broker| broker.incarnation_id == run)
+            broker.is_some_and(|broker| broker.incarnation_id == incarnation)
         };
         let reported = self.data_losses.iter().filter_map(|(&member, loss)| {
-            let run = self.cluster.broker(member)?.incarnation();
-            (loss.incarnation != Some(run) && registered(member, run)).then_some(member)
+            let incarnation = self.cluster.broker(member)?.incarnation();
+            (loss.incarnation != Some(incarnation) && registered(member, incarnation))
+                .then_some(member)
         });
         for member in reported.collect::<Vec<_>>() {
             if let Some(loss) = self.data_losses.get_mut(&member) {
@@ -327,8 +324,7 @@ impl Run {
 
     /// Cancels the data loss recorded for an injected disk error that never triggered. Such a node
     /// does not restart, so its replicas must be checked like any others.
-    // RENAME cancel_averted_loss cancel_untriggered_data_loss
-    fn cancel_averted_loss(&mut self, member: usize) {
+    fn cancel_untriggered_data_loss(&mut self, member: usize) {
         let disk = self.cluster.simulation.disk(self.cluster.process(member));
         let current = self.cluster.broker(member).map(|it| it.incarnation());
         if let Some(loss) = self.data_losses.get_mut(&member)
@@ -341,18 +337,18 @@ impl Run {
 
     fn check_invariants(&mut self) {
         self.update_reported_losses();
-        let mut watch = std::mem::take(&mut self.checker);
-        let mut served = std::mem::take(&mut self.scan_checker);
+        let mut checker = std::mem::take(&mut self.checker);
+        let mut scan_checker = std::mem::take(&mut self.scan_checker);
         let mut audit = self.audit.take();
         let view = self.view();
-        watch.check(&view);
+        checker.check(&view);
         if let Some(audit) = &mut audit {
             audit.observe_controllers(&view);
         }
         let checked = self
             .clients
-            .take_scans(|scans, history| served.check(&view, scans, history));
-        (self.checker, self.scan_checker, self.audit) = (watch, served, audit);
+            .take_scans(|scans, history| scan_checker.check(&view, scans, history));
+        (self.checker, self.scan_checker, self.audit) = (checker, scan_checker, audit);
         self.outcome.violations.extend(checked.err());
         self.recreate_during_cleaning();
         self.track_permission();
@@ -371,16 +367,16 @@ impl Run {
         let position = image.position();
         let mut changes = Vec::new();
         for topic in image.topics().iter() {
-            for (partition, known) in topic.partitions.iter() {
+            for (partition, registration) in topic.partitions.iter() {
                 let ids = |ids: &[BrokerId]| ids.iter().map(|id| id.0).collect::<Vec<_>>();
                 let name = format!("{}-{}", topic.name, partition.0);
                 let state = format!(
                     "leader {} epochs {}/{} ISR {:?} ELR {:?}",
-                    known.leader.0,
-                    known.leader_epoch.0,
-                    known.partition_epoch.0,
-                    ids(&known.in_sync),
-                    ids(&known.eligible_leaders)
+                    registration.leader.0,
+                    registration.leader_epoch.0,
+                    registration.partition_epoch.0,
+                    ids(&registration.in_sync),
+                    ids(&registration.eligible_leaders)
                 );
                 if self.traced_partitions.get(&name) != Some(&state) {
                     changes.push((name, state));
@@ -404,21 +400,20 @@ impl Run {
             return;
         }
         self.delete_lost_indexes(member);
-        if let Err(why) = self.cluster.start(member) {
+        if let Err(reason) = self.cluster.start(member) {
             // The disk may still be failing, so retry.
-            self.count("a start that fails");
-            self.note(format!("n{} does not start: {why}", member + 1));
+            self.increment_counter("a start that fails");
+            self.note(format!("n{} does not start: {reason}", member + 1));
             self.schedule(Duration::from_secs(1), Action::Start(member));
         }
     }
 
     /// Schedules a restart for each node that has exited on its own.
-    // RENAME reap restart_exited_nodes
-    fn reap(&mut self) {
+    fn restart_exited_nodes(&mut self) {
         for member in 0..self.plan.nodes {
-            if let Some(why) = self.cluster.reap(member) {
-                self.count("a process that ends itself");
-                self.note(format!("n{} ended: {why}", member + 1));
+            if let Some(reason) = self.cluster.reap(member) {
+                self.increment_counter("a process that ends itself");
+                self.note(format!("n{} ended: {reason}", member + 1));
                 self.stopping.remove(&member);
                 let pause = self
                     .random
@@ -435,7 +430,7 @@ impl Run {
             let next = (self.now() + CHECK_INTERVAL).min(end);
             let due = self.actions.keys().next().map_or(next, |(at, _)| *at);
             self.advance_until(due.min(next));
-            self.reap();
+            self.restart_exited_nodes();
             if self
                 .actions
                 .keys()
@@ -451,7 +446,7 @@ impl Run {
                     break;
                 }
                 if let Some(action) = self.actions.remove(&key) {
-                    self.perform(action);
+                    self.perform_action(action);
                 }
             }
             self.check_invariants();
@@ -462,13 +457,13 @@ impl Run {
     /// truncation.
     fn advance_until(&mut self, end: Instant) {
         while self.now() < end && !self.has_violations() {
-            let pulse = ChangeDetector::new(&self.cluster);
+            let detector = ChangeDetector::new(&self.cluster);
             let left = end.since(self.now());
-            let stirred = self
+            let has_changed = self
                 .cluster
                 .simulation
-                .run_until(left, |_| pulse.has_changed());
-            if stirred {
+                .run_until(left, |_| detector.has_changed());
+            if has_changed {
                 self.check_invariants();
             }
         }
@@ -479,7 +474,6 @@ impl Run {
         self.cluster.simulation.set_network(network);
     }
 
-    // RENAME local what name
     fn into_outcome(mut self) -> Outcome {
         let mut outcome = std::mem::take(&mut self.outcome);
         outcome
@@ -492,16 +486,16 @@ impl Run {
         outcome.acknowledged = self.clients.acknowledged();
         outcome.leaderships = self.checker.leaderships();
         let lost = self.checker.lost_records();
-        for (what, count) in [
+        for (name, count) in [
             ("an unclean election", self.checker.unclean_elections()),
             ("a committed record lost to an unclean election", lost),
             ("a record compacted away", self.checker.compacted_records()),
         ] {
             if count > 0 {
-                outcome.counters.insert(what, count);
+                outcome.counters.insert(name, count);
             }
         }
-        outcome.counters.extend(branches::take());
+        outcome.counters.extend(branches::take_counts());
         outcome.errors = self.clients.errors();
         let trace = self.cluster.simulation.trace();
         outcome.digest = trace.digest();
@@ -510,11 +504,3 @@ impl Run {
         outcome
     }
 }
-// RENAME all ensemble zookeeper
-// RENAME all why reason
-// RENAME all known registration
-// RENAME all watch checker
-// RENAME all served scan_checker
-// RENAME all pulse detector
-// RENAME all stirred has_changed
-// RENAME all counts is_reliable

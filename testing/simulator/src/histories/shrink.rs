@@ -9,7 +9,7 @@ use super::run::run;
 pub fn shrink(plan: &Plan, runs_max: usize) -> Plan {
     let mut smallest = plan.clone();
     let mut runs = 0;
-    let mut breaks = |candidate: &Plan| {
+    let mut still_fails = |candidate: &Plan| {
         runs += 1;
         runs <= runs_max && !run(candidate, false).violations.is_empty()
     };
@@ -17,47 +17,45 @@ pub fn shrink(plan: &Plan, runs_max: usize) -> Plan {
     for count in 0..smallest.faults.len() {
         let mut candidate = smallest.clone();
         candidate.faults.truncate(count);
-        if breaks(&candidate) {
+        if still_fails(&candidate) {
             smallest = candidate;
             break;
         }
     }
-    for number in (0..smallest.faults.len()).rev() {
+    for index in (0..smallest.faults.len()).rev() {
         let mut candidate = smallest.clone();
-        candidate.faults.remove(number);
-        if breaks(&candidate) {
+        candidate.faults.remove(index);
+        if still_fails(&candidate) {
             smallest = candidate;
         }
     }
-    for number in (0..smallest.episodes().len()).rev() {
+    for index in (0..smallest.episodes().len()).rev() {
         let mut candidate = smallest.clone();
         if let Some(availability) = &mut candidate.availability {
-            availability.episodes.remove(number);
+            availability.episodes.remove(index);
         }
-        if breaks(&candidate) {
+        if still_fails(&candidate) {
             smallest = candidate;
         }
     }
-    for number in (0..smallest.producers.len()).rev() {
+    for index in (0..smallest.producers.len()).rev() {
         let mut candidate = smallest.clone();
-        candidate.producers.remove(number);
-        if breaks(&candidate) {
+        candidate.producers.remove(index);
+        if still_fails(&candidate) {
             smallest = candidate;
         }
     }
-    for number in (0..smallest.transactional_producers.len()).rev() {
+    for index in (0..smallest.transactional_producers.len()).rev() {
         let mut candidate = smallest.clone();
-        candidate.transactional_producers.remove(number);
-        if breaks(&candidate) {
+        candidate.transactional_producers.remove(index);
+        if still_fails(&candidate) {
             smallest = candidate;
         }
     }
     let mut candidate = smallest.clone();
-    candidate.group = false;
-    if breaks(&candidate) {
+    candidate.has_consumer_group = false;
+    if still_fails(&candidate) {
         smallest = candidate;
     }
     smallest
 }
-// RENAME all breaks still_fails
-// RENAME all number index

@@ -10,8 +10,7 @@ use super::plan::{Durability, Plan, pick, random_millis};
 use crate::clients::IDLE_PARTITION;
 
 /// Time that a leader needs to notice an open transaction and query its coordinator twice.
-// RENAME HANGING_CHECK HANGING_CHECK_DURATION
-const HANGING_CHECK: Duration = Duration::from_secs(55);
+const HANGING_CHECK_DURATION: Duration = Duration::from_secs(55);
 
 /// The table topic and its clients.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -49,15 +48,15 @@ impl Plan {
         }
         let mut table = TablePlan {
             replication_factor: 3,
-            configs: self.configs_with(&settings),
+            configs: self.topic_configs_with(&settings),
             long_transaction: None,
         };
-        if self.unclean {
+        if self.allows_unclean_election {
             self.add_lost_marker(&mut table, random);
         } else if self.restricts_brokers && random.below(2) == 0 {
             // Each leader change restarts the check, so keep the transaction open until after the
             // faults end.
-            let commit_at = self.fault_duration + HANGING_CHECK;
+            let commit_at = self.fault_duration + HANGING_CHECK_DURATION;
             table.long_transaction = Some(LongTransaction::Healthy(commit_at));
         }
         self.table = Some(table);
@@ -113,7 +112,11 @@ impl Plan {
             add(random, fault, down);
         }
         // After an unclean election, there may be no intact replica to repair the corruption from.
-        let corruptions = if self.unclean { 0 } else { random.below(3) };
+        let corruptions = if self.allows_unclean_election {
+            0
+        } else {
+            random.below(3)
+        };
         for _ in 0..corruptions {
             let down = random_millis(random, 50, 800);
             let fault = |target, down| Fault::Disk(target, TransientDiskFault::CorruptMarker(down));

@@ -9,7 +9,7 @@ use super::plan::{Plan, pick, random_millis};
 use super::run::Run;
 use crate::checkers::open_transactions;
 use crate::clients::{
-    AdminOperation, LEDGER, LEDGER_PARTITIONS, Script, TransactionOutcome,
+    AdminOperation, LEDGER_PARTITIONS, LEDGER_TOPIC, Script, TransactionOutcome,
     TransactionalProducerSettings,
 };
 
@@ -70,7 +70,7 @@ impl Run {
     pub(super) fn create_ledger_topic(&self) {
         if !self.plan.transactional_producers.is_empty() {
             self.clients.submit(AdminOperation::CreateTopic {
-                topic: LEDGER.into(),
+                topic: LEDGER_TOPIC.into(),
                 partitions: LEDGER_PARTITIONS,
                 replication_factor: 3,
                 configs: self.plan.ledger_configs(),
@@ -79,19 +79,20 @@ impl Run {
     }
 
     pub(super) fn start_transactional_clients(&self) {
-        for (number, transactor) in (FIRST_PRODUCER..).zip(&self.plan.transactional_producers) {
+        for (number, producer) in (FIRST_PRODUCER..).zip(&self.plan.transactional_producers) {
             self.clients
                 .start_transactional_producer(TransactionalProducerSettings {
                     number,
-                    transactional_id: Arc::from(format!("t{}", transactor.id)),
-                    uses_transaction_v1: transactor.uses_transaction_v1,
-                    timeout: transactor.timeout,
-                    pause_max: transactor.pause_max,
+                    transactional_id: Arc::from(format!("t{}", producer.id)),
+                    uses_transaction_v1: producer.uses_transaction_v1,
+                    timeout: producer.timeout,
+                    pause_max: producer.pause_max,
                     script: Script::Ledger,
                 });
         }
         if !self.plan.transactional_producers.is_empty() {
-            (0..LEDGER_PARTITIONS).for_each(|partition| self.clients.read_ledger(partition));
+            (0..LEDGER_PARTITIONS)
+                .for_each(|partition| self.clients.start_ledger_reader(partition));
         }
     }
 
@@ -100,7 +101,7 @@ impl Run {
         if self.plan.transactional_producers.is_empty() {
             return;
         }
-        self.wait("transactions end", |run| open_transactions(&run.view()));
+        self.wait_until_resolved("transactions end", |run| open_transactions(&run.view()));
         let numbers = (FIRST_PRODUCER..)
             .zip(&self.plan.transactional_producers)
             .map(|(number, _)| number);
@@ -110,7 +111,7 @@ impl Run {
     /// Counts the transaction outcomes and checks atomicity. The check is skipped if unclean
     /// elections may have lost records.
     pub(super) fn check_transactions(&mut self) {
-        for (counter, ending) in [
+        for (counter, outcome) in [
             ("a transaction committed", TransactionOutcome::Committed),
             ("a transaction aborted", TransactionOutcome::Aborted),
             (
@@ -118,17 +119,14 @@ impl Run {
                 TransactionOutcome::Unknown,
             ),
         ] {
-            let count = self.clients.transaction_count(ending);
+            let count = self.clients.transaction_count(outcome);
             if count > 0 {
                 self.outcome.counters.insert(counter, count);
             }
         }
-        if !self.plan.transactional_producers.is_empty() && !self.plan.unclean {
-            let found = self.clients.check_ledger();
-            self.outcome.violations.extend(found);
+        if !self.plan.transactional_producers.is_empty() && !self.plan.allows_unclean_election {
+            let violations = self.clients.check_ledger();
+            self.outcome.violations.extend(violations);
         }
     }
 }
-// RENAME all transactor producer
-// RENAME all ending outcome
-// RENAME all found violations

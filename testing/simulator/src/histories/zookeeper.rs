@@ -8,8 +8,7 @@ use super::fault::{Fault, ZookeeperFault, random_target};
 use super::plan::{pick, random_millis};
 
 /// One in this many histories uses ZooKeeper.
-// RENAME ONE_IN ZOOKEEPER_ONE_IN
-const ONE_IN: u64 = 5;
+const ZOOKEEPER_ONE_IN: u64 = 5;
 /// Mixed into the seed of a separate random generator, so that choosing ZooKeeper does not change
 /// the plans of other seeds.
 const SEED_SALT: u64 = 0x7a00_6b33_9e72_0000;
@@ -19,15 +18,18 @@ const NODES_MIN: usize = 3;
 /// Returns the ZooKeeper model if this seed uses one, and adds its faults to `faults`.
 pub(super) fn plan_zookeeper(
     seed: u64,
-    faulty_for: Duration,
+    fault_duration: Duration,
     faults: &mut Vec<(Duration, Fault)>,
 ) -> Option<SimZookeeperSettings> {
     let random = &mut Random::new(seed ^ SEED_SALT);
-    if random.below(ONE_IN) != 0 {
+    if random.below(ZOOKEEPER_ONE_IN) != 0 {
         return None;
     }
     for _ in 0..1 + random.below(5) {
-        let at = random.between(Duration::from_secs(1), faulty_for - Duration::from_secs(2));
+        let at = random.between(
+            Duration::from_secs(1),
+            fault_duration - Duration::from_secs(2),
+        );
         faults.push((at, Fault::Ensemble(random_fault(random))));
     }
     let model = SimZookeeperSettings::default();
@@ -50,4 +52,3 @@ fn random_fault(random: &mut Random) -> ZookeeperFault {
         _ => ZookeeperFault::LosesReplies(time),
     }
 }
-// RENAME all faulty_for fault_duration

@@ -7,10 +7,9 @@ use simulator::checkers::serving_threads_never_flush;
 use simulator::{Cluster, ClusterSettings};
 use types::BrokerId;
 
-use crate::one_partition::{Fixture, LIMIT};
+use crate::one_partition::{Fixture, TIMEOUT};
 
-// RENAME fixture start_fixture
-fn fixture(properties: &str, flush_messages: &str) -> Fixture {
+fn start_fixture(properties: &str, flush_messages: &str) -> Fixture {
     let cluster = Cluster::new(&ClusterSettings {
         nodes: 3,
         properties: properties.into(),
@@ -45,7 +44,7 @@ fn assert_no_violation(fixture: &Fixture) {
 
 #[test]
 fn snapshots_on_slow_disk_cause_no_election_or_fencing() {
-    let mut fixture = fixture("metadata.log.max.snapshot.interval.ms=1000\n", "1000000");
+    let mut fixture = start_fixture("metadata.log.max.snapshot.interval.ms=1000\n", "1000000");
     let controller = fixture.cluster.controller(0).expect("running").clone();
     let (leader, partition) = (controller.leader(), fixture.partition());
     let active = active_controller(&fixture.cluster).expect("an active controller");
@@ -55,9 +54,9 @@ fn snapshots_on_slow_disk_cause_no_election_or_fencing() {
         DiskLatency::of_flushes(Duration::from_secs(4)),
     );
     for policy in ["compact,delete", "delete"] {
-        fixture.run(2);
-        fixture.set_policy(policy);
-        fixture.run(10);
+        fixture.run_for_secs(2);
+        fixture.set_cleanup_policy(policy);
+        fixture.run_for_secs(10);
     }
     assert_eq!(
         (controller.leader(), fixture.partition()),
@@ -68,13 +67,13 @@ fn snapshots_on_slow_disk_cause_no_election_or_fencing() {
 
 #[test]
 fn broker_stays_registered_while_local_controller_cannot_store_vote() {
-    let mut fixture = fixture("", "1000000");
+    let mut fixture = start_fixture("", "1000000");
     let active = active_controller(&fixture.cluster).expect("an active controller");
     let hung = (active + 2) % 3;
     set_latency(&mut fixture, hung, DiskLatency::HUNG);
     fixture.kill(active);
     fixture.start(active);
-    fixture.run(15);
+    fixture.run_for_secs(15);
     let successor = active_controller(&fixture.cluster).expect("a successor");
     let image = fixture
         .cluster
@@ -87,7 +86,7 @@ fn broker_stays_registered_while_local_controller_cannot_store_vote() {
 
 #[test]
 fn former_leader_truncates_on_offload_thread() {
-    let mut fixture = fixture("", "1");
+    let mut fixture = start_fixture("", "1");
     let (leader, others) = (
         fixture.cluster.process(0),
         [1, 2].map(|it| fixture.cluster.process(it)),
@@ -98,10 +97,10 @@ fn former_leader_truncates_on_offload_thread() {
     assert_ne!(fixture.try_put("unreplicated", Some("2")), 0);
     fixture.kill(0);
     fixture.cluster.simulation.heal();
-    fixture.cluster.simulation.run_for(LIMIT);
+    fixture.cluster.simulation.run_for(TIMEOUT);
     fixture.put("second", Some("3"));
     fixture.start(0);
-    fixture.run(5);
+    fixture.run_for_secs(5);
     fixture.assert_replicas_serve(&["first", "second"]);
     let calls = fixture.cluster.simulation.blocking_flushes().iter();
     let mut paths = calls
@@ -113,7 +112,7 @@ fn former_leader_truncates_on_offload_thread() {
 
 #[test]
 fn free_space_metric_is_sampled_in_background() {
-    let mut fixture = fixture("", "1000000");
+    let mut fixture = start_fixture("", "1000000");
     let is_exposed = |fixture: &Fixture| {
         let mut text = metrics::Exposition::default();
         fixture
@@ -126,6 +125,6 @@ fn free_space_metric_is_sampled_in_background() {
     };
     fixture.disk(0).set_free_space(7_000_500_000);
     assert!(!is_exposed(&fixture));
-    fixture.run(6);
+    fixture.run_for_secs(6);
     assert!(is_exposed(&fixture));
 }

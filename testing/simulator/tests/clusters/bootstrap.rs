@@ -10,11 +10,9 @@ use simulator::{Cluster, ClusterSettings};
 use types::BrokerId;
 
 const NODES: usize = 3;
-// RENAME META META_PROPERTIES
-const META: &str = "/data/meta.properties";
+const META_PROPERTIES: &str = "/data/meta.properties";
 
-// RENAME cluster new_cluster
-fn cluster(seed: u64) -> Cluster {
+fn new_cluster(seed: u64) -> Cluster {
     let simulation = SimulationSettings {
         seed,
         ..SimulationSettings::default()
@@ -54,10 +52,11 @@ fn run_until_unfenced(cluster: &mut Cluster, seed: u64) {
     panic!("seed {seed}: not all brokers were unfenced");
 }
 
-// RENAME meta_properties read_meta_properties
-fn meta_properties(cluster: &Cluster, member: usize) -> String {
+fn read_meta_properties(cluster: &Cluster, member: usize) -> String {
     let disk = cluster.simulation.disk(cluster.process(member));
-    let content = disk.read(Path::new(META)).expect("meta.properties");
+    let content = disk
+        .read(Path::new(META_PROPERTIES))
+        .expect("meta.properties");
     String::from_utf8(content).expect("text")
 }
 
@@ -69,11 +68,11 @@ fn cluster_id(meta: &str) -> Option<&str> {
 #[test]
 fn empty_nodes_agree_on_cluster_id_and_persist_it() {
     for seed in 0..20 {
-        let mut cluster = cluster(seed);
+        let mut cluster = new_cluster(seed);
         start_all(&mut cluster);
         run_until_unfenced(&mut cluster, seed);
         let metas: Vec<_> = (0..NODES)
-            .map(|member| meta_properties(&cluster, member))
+            .map(|member| read_meta_properties(&cluster, member))
             .collect();
         let ids: BTreeSet<_> = metas.iter().map(|meta| cluster_id(meta)).collect();
         assert_eq!(ids.len(), 1, "seed {seed}: {metas:?}");
@@ -84,18 +83,18 @@ fn empty_nodes_agree_on_cluster_id_and_persist_it() {
 #[test]
 fn crashes_during_bootstrap_still_produce_one_cluster_id() {
     for seed in 0..20 {
-        let mut cluster = cluster(seed);
+        let mut cluster = new_cluster(seed);
         start_all(&mut cluster);
         for round in 0..3_usize {
-            let more = cluster.simulation.random().below(60);
-            cluster.simulation.run_for(Duration::from_millis(more));
+            let delay_ms = cluster.simulation.random().below(60);
+            cluster.simulation.run_for(Duration::from_millis(delay_ms));
             let member = (seed as usize + round) % NODES;
             cluster.crash(member, Crash::Machine);
             cluster.start(member).expect("the node restarts");
         }
         run_until_unfenced(&mut cluster, seed);
         let metas: Vec<_> = (0..NODES)
-            .map(|member| meta_properties(&cluster, member))
+            .map(|member| read_meta_properties(&cluster, member))
             .collect();
         let ids: BTreeSet<_> = metas.iter().map(|meta| cluster_id(meta)).collect();
         assert_eq!(ids.len(), 1, "seed {seed}: {metas:?}");
@@ -104,24 +103,24 @@ fn crashes_during_bootstrap_still_produce_one_cluster_id() {
 
 #[test]
 fn cluster_does_not_bootstrap_until_all_empty_voters_start() {
-    let mut cluster = cluster(1);
+    let mut cluster = new_cluster(1);
     cluster.start(0).expect("the node starts");
     cluster.start(1).expect("the node starts");
     cluster.simulation.run_for(Duration::from_secs(30));
-    assert_eq!(cluster_id(&meta_properties(&cluster, 0)), None);
+    assert_eq!(cluster_id(&read_meta_properties(&cluster, 0)), None);
     cluster.start(2).expect("the node starts");
     run_until_unfenced(&mut cluster, 1);
 }
 
 #[test]
 fn log_directory_of_another_cluster_is_rejected() {
-    let mut cluster = cluster(2);
+    let mut cluster = new_cluster(2);
     start_all(&mut cluster);
     run_until_unfenced(&mut cluster, 2);
     cluster.crash(2, Crash::Process);
-    let other = meta_properties(&cluster, 2).replace("cluster.id=", "cluster.id=other-");
+    let other = read_meta_properties(&cluster, 2).replace("cluster.id=", "cluster.id=other-");
     let disk = cluster.simulation.disk(cluster.process(2));
-    disk.write_atomically(Path::new(META), other.as_bytes())
+    disk.write_atomically(Path::new(META_PROPERTIES), other.as_bytes())
         .expect("written");
     let error = cluster.start(2).expect_err("startup fails");
     assert!(error.contains("cluster"), "{error}");
@@ -130,7 +129,7 @@ fn log_directory_of_another_cluster_is_rejected() {
 #[test]
 fn all_nodes_shut_down_one_by_one() {
     for seed in 0..5 {
-        let mut cluster = cluster(seed);
+        let mut cluster = new_cluster(seed);
         start_all(&mut cluster);
         run_until_unfenced(&mut cluster, seed);
         for member in 0..NODES {
@@ -202,4 +201,3 @@ fn broker_without_controlled_shutdown_stops_immediately() {
     assert!(!stops_within("", limit), "it waits for a controller");
     assert!(stops_within("controlled.shutdown.enable=false\n", limit));
 }
-// RENAME all more delay_ms

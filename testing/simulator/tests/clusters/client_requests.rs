@@ -36,8 +36,7 @@ const FETCH_VERSION: i16 = 16;
 
 /// Starts nodes with separate client and inter-broker listeners, and creates a topic with the given
 /// assignment.
-// RENAME cluster start_cluster
-fn cluster(nodes: usize, replicas: &[&[i32]]) -> (Cluster, Uuid) {
+fn start_cluster(nodes: usize, replicas: &[&[i32]]) -> (Cluster, Uuid) {
     let mut cluster = Cluster::new(&ClusterSettings {
         nodes,
         properties: String::new(),
@@ -122,7 +121,6 @@ fn produce_request(acks: i16, topic: &str, records: Records) -> ProduceRequest {
 
 /// Returns a consumer's Fetch request in a session. `from` lists partitions and their fetch
 /// offsets.
-// RENAME local named fetch_topic
 fn fetch_request(topic: Uuid, (id, epoch): (i32, i32), from: &[(i32, i64)]) -> FetchRequest {
     let partition = |&(partition, offset): &(i32, i64)| FetchPartition {
         partition,
@@ -131,7 +129,7 @@ fn fetch_request(topic: Uuid, (id, epoch): (i32, i32), from: &[(i32, i64)]) -> F
         partition_max_bytes: 50_000,
         ..FetchPartition::default()
     };
-    let named = FetchTopic {
+    let fetch_topic = FetchTopic {
         topic_id: topic,
         partitions: from.iter().map(partition).collect(),
         ..FetchTopic::default()
@@ -141,7 +139,7 @@ fn fetch_request(topic: Uuid, (id, epoch): (i32, i32), from: &[(i32, i64)]) -> F
         max_bytes: 100_000,
         session_id: id,
         session_epoch: epoch,
-        topics: Vec::from_iter((!from.is_empty()).then_some(named)),
+        topics: Vec::from_iter((!from.is_empty()).then_some(fetch_topic)),
         ..FetchRequest::default()
     }
 }
@@ -158,26 +156,28 @@ fn next_offsets(response: FetchResponse) -> Vec<(i32, i64)> {
 }
 
 #[test]
-// RENAME local named ports
 fn leader_hint_uses_same_listener_as_request() {
-    let (mut cluster, topic) = cluster(2, &[&[1]]);
+    let (mut cluster, topic) = start_cluster(2, &[&[1]]);
     for port in [CLIENT_PORT, INTER_BROKER_PORT] {
         let response = produce(&mut cluster, (1, port), 0, 10);
-        let place = &response.responses[0].partition_responses[0];
-        assert_eq!(place.error_code, ErrorCode::NotLeaderOrFollower.code());
-        let named: Vec<_> = response.node_endpoints.iter().map(|it| it.port).collect();
-        assert_eq!(named, [i32::from(port)]);
+        let partition_response = &response.responses[0].partition_responses[0];
+        assert_eq!(
+            partition_response.error_code,
+            ErrorCode::NotLeaderOrFollower.code()
+        );
+        let ports: Vec<_> = response.node_endpoints.iter().map(|it| it.port).collect();
+        assert_eq!(ports, [i32::from(port)]);
         let request = fetch_request(topic, (0, -1), &[(0, 0)]);
         let response = start_request(&mut cluster, (1, port), FETCH_VERSION, &request);
         let response = response.wait::<FetchRequest>(&mut cluster);
-        let named: Vec<_> = response.node_endpoints.iter().map(|it| it.port).collect();
-        assert_eq!(named, [i32::from(port)]);
+        let ports: Vec<_> = response.node_endpoints.iter().map(|it| it.port).collect();
+        assert_eq!(ports, [i32::from(port)]);
     }
 }
 
 #[test]
 fn waiting_fetch_reports_new_leader_after_reassignment() {
-    let (mut cluster, topic) = cluster(2, &[&[1]]);
+    let (mut cluster, topic) = start_cluster(2, &[&[1]]);
     let request = FetchRequest {
         max_wait_ms: 600_000,
         ..fetch_request(topic, (0, -1), &[(0, 0)])
@@ -199,15 +199,18 @@ fn waiting_fetch_reports_new_leader_after_reassignment() {
     let response = send_request(&mut cluster, 0, 0, &request);
     assert_eq!(response.responses[0].partitions[0].error_code, 0);
     let response = pending.wait::<FetchRequest>(&mut cluster);
-    let place = &response.responses[0].partitions[0];
-    assert_eq!(place.error_code, ErrorCode::NotLeaderOrFollower.code());
-    assert_eq!(place.current_leader.leader_id, 2);
+    let partition_response = &response.responses[0].partitions[0];
+    assert_eq!(
+        partition_response.error_code,
+        ErrorCode::NotLeaderOrFollower.code()
+    );
+    assert_eq!(partition_response.current_leader.leader_id, 2);
     assert_eq!(response.node_endpoints[0].port, i32::from(CLIENT_PORT));
 }
 
 #[test]
 fn oversized_batches_are_not_starved_by_other_partitions() {
-    let (mut cluster, topic) = cluster(1, &[&[1][..]; 5]);
+    let (mut cluster, topic) = start_cluster(1, &[&[1][..]; 5]);
     for partition in 0..5 {
         let is_large = [1, 2].contains(&partition);
         let (times, bytes) = if is_large { (1, 60_000) } else { (60, 10_000) };
@@ -216,20 +219,20 @@ fn oversized_batches_are_not_starved_by_other_partitions() {
         }
     }
     let mut next = vec![(0, 0), (1, 0), (2, 0), (3, 0), (4, 0)];
-    let (mut session, mut seen) = (0, Vec::new());
+    let (mut session, mut fetched) = (0, Vec::new());
     for epoch in 0..8 {
         let request = fetch_request(topic, (session, epoch), &next);
         let response = send_request(&mut cluster, 0, FETCH_VERSION, &request);
         session = response.session_id;
         next = next_offsets(response);
-        seen.extend(next.iter().map(|(partition, _)| *partition));
+        fetched.extend(next.iter().map(|(partition, _)| *partition));
     }
-    assert!(seen.contains(&1) && seen.contains(&2), "{seen:?}");
+    assert!(fetched.contains(&1) && fetched.contains(&2), "{fetched:?}");
 }
 
 #[test]
 fn fetch_does_not_wait_for_more_bytes_than_its_limits_allow() {
-    let (mut cluster, topic) = cluster(1, &[&[1]]);
+    let (mut cluster, topic) = start_cluster(1, &[&[1]]);
     for _ in 0..6 {
         produce(&mut cluster, (0, CLIENT_PORT), 0, 20_000);
     }
@@ -250,7 +253,7 @@ fn fetch_does_not_wait_for_more_bytes_than_its_limits_allow() {
 
 #[test]
 fn fetch_session_closes_when_last_partition_is_removed() {
-    let (mut cluster, topic) = cluster(1, &[&[1]]);
+    let (mut cluster, topic) = start_cluster(1, &[&[1]]);
     let opened = send_request(
         &mut cluster,
         0,
@@ -269,13 +272,13 @@ fn fetch_session_closes_when_last_partition_is_removed() {
     let ended = send_request(&mut cluster, 0, FETCH_VERSION, &request);
     assert_eq!((ended.error_code, ended.session_id), (0, 0));
     let request = fetch_request(topic, (opened.session_id, 2), &[(0, 0)]);
-    let gone = send_request(&mut cluster, 0, FETCH_VERSION, &request).error_code;
-    assert_eq!(gone, ErrorCode::FetchSessionIdNotFound.code());
+    let error_code = send_request(&mut cluster, 0, FETCH_VERSION, &request).error_code;
+    assert_eq!(error_code, ErrorCode::FetchSessionIdNotFound.code());
 }
 
 #[test]
 fn list_offsets_rejects_duplicate_partition() {
-    let (mut cluster, _) = cluster(1, &[&[1], &[1]]);
+    let (mut cluster, _) = start_cluster(1, &[&[1], &[1]]);
     let partition = |(partition_index, timestamp)| ListOffsetsPartition {
         partition_index,
         timestamp,
@@ -298,7 +301,7 @@ fn list_offsets_rejects_duplicate_partition() {
 
 #[test]
 fn dead_broker_stays_in_metadata_until_session_timeout() {
-    let (mut cluster, _) = cluster(3, &[&[1, 2, 3]]);
+    let (mut cluster, _) = start_cluster(3, &[&[1, 2, 3]]);
     let topic = MetadataRequestTopic {
         name: Some("read".into()),
         ..MetadataRequestTopic::default()
@@ -340,7 +343,7 @@ fn dead_broker_stays_in_metadata_until_session_timeout() {
 
 #[test]
 fn fetch_session_with_topic_names_rejects_topic_ids() {
-    let (mut cluster, topic) = cluster(1, &[&[1]]);
+    let (mut cluster, topic) = start_cluster(1, &[&[1]]);
     let mut by_name = fetch_request(topic, (0, 0), &[(0, 0)]);
     by_name.topics[0].topic = "read".into();
     by_name.topics[0].topic_id = Uuid([0; 16]);
@@ -355,7 +358,7 @@ fn fetch_session_with_topic_names_rejects_topic_ids() {
 #[test]
 fn rejected_batch_response_includes_log_start_offset() {
     const FAR_AHEAD: Timestamp = Timestamp(i64::MAX / 2);
-    let (mut cluster, _) = cluster(1, &[&[1]]);
+    let (mut cluster, _) = start_cluster(1, &[&[1]]);
     let mut batch = BatchBuilder::new(Offset(0));
     batch.append(FAR_AHEAD, None, Some(b"late"), &[]);
     let request = produce_request(1, "read", batch.build().into());
@@ -367,7 +370,7 @@ fn rejected_batch_response_includes_log_start_offset() {
 
 #[test]
 fn unknown_topic_takes_precedence_over_invalid_acks() {
-    let (mut cluster, _) = cluster(1, &[&[1]]);
+    let (mut cluster, _) = start_cluster(1, &[&[1]]);
     for (topic, error) in [
         ("read", ErrorCode::InvalidRequiredAcks),
         ("missing", ErrorCode::UnknownTopicOrPartition),
@@ -385,7 +388,7 @@ fn unknown_topic_takes_precedence_over_invalid_acks() {
 
 #[test]
 fn unsupported_special_timestamp_takes_precedence_over_unknown_topic() {
-    let (mut cluster, _) = cluster(1, &[&[1]]);
+    let (mut cluster, _) = start_cluster(1, &[&[1]]);
     // `MAX_TIMESTAMP` (-3) needs version 7, and no special value is below -6.
     for (version, timestamp) in [(6, -3), (10, -7)] {
         let partition = ListOffsetsPartition {
@@ -409,7 +412,7 @@ fn unsupported_special_timestamp_takes_precedence_over_unknown_topic() {
 
 #[test]
 fn follower_describes_producers_of_partition() {
-    let (mut cluster, _) = cluster(2, &[&[1, 2]]);
+    let (mut cluster, _) = start_cluster(2, &[&[1, 2]]);
     let mut batch = BatchBuilder::new(Offset(0)).producer(ProducerId(77), ProducerEpoch(3), 0);
     batch.append(Timestamp(1), None, Some(b"one"), &[]);
     let stored = send_request(
@@ -437,7 +440,7 @@ fn follower_describes_producers_of_partition() {
 
 #[test]
 fn invalid_batch_takes_precedence_over_not_leader_error() {
-    let (mut cluster, _) = cluster(2, &[&[1]]);
+    let (mut cluster, _) = start_cluster(2, &[&[1]]);
     for (records, error) in [
         (batch(1), ErrorCode::NotLeaderOrFollower),
         (Records::default(), ErrorCode::InvalidRecord),
@@ -455,7 +458,7 @@ fn invalid_batch_takes_precedence_over_not_leader_error() {
 
 #[test]
 fn failed_fetch_of_known_partition_has_null_aborted_transactions() {
-    let (mut cluster, topic) = cluster(2, &[&[1]]);
+    let (mut cluster, topic) = start_cluster(2, &[&[1]]);
     let missing = Uuid([7; 16]);
     for (topic, error, is_null) in [
         (topic, ErrorCode::NotLeaderOrFollower, true),
@@ -476,6 +479,3 @@ fn failed_fetch_of_known_partition_has_null_aborted_transactions() {
         );
     }
 }
-// RENAME all place partition_response
-// RENAME all seen fetched
-// RENAME all gone error_code

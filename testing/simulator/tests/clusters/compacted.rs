@@ -11,7 +11,7 @@ use simulator::{Cluster, ClusterSettings};
 use types::{BrokerId, Offset};
 
 use crate::one_partition::{
-    FOLLOWER, Fixture, KeyValues, LIMIT, directory, incomplete_copy_marker,
+    FOLLOWER, Fixture, KeyValues, TIMEOUT, incomplete_copy_marker, partition_dir,
 };
 use crate::test_client::send_request;
 
@@ -24,12 +24,15 @@ fn tombstone_is_kept_until_offline_replica_has_it() {
     fixture.put("gone", Some("private"));
     fixture.kill(FOLLOWER);
     fixture.put("gone", None);
-    fixture.churn();
-    assert_eq!(fixture.stored(0).get(b"gone".as_slice()), Some(&None));
+    fixture.write_filler_records();
+    assert_eq!(
+        fixture.stored_values(0).get(b"gone".as_slice()),
+        Some(&None)
+    );
     fixture.start(FOLLOWER);
-    fixture.churn();
+    fixture.write_filler_records();
     fixture.assert_replicas_serve(&["busy"]);
-    assert!(!fixture.stored(0).contains_key(b"gone".as_slice()));
+    assert!(!fixture.stored_values(0).contains_key(b"gone".as_slice()));
 }
 
 #[test]
@@ -39,8 +42,8 @@ fn restored_replica_that_missed_expired_tombstone_is_rebuilt() {
     fixture.put("kept", Some("1"));
     let backup = fixture.files(FOLLOWER);
     fixture.put("gone", None);
-    fixture.churn();
-    assert!(!fixture.stored(0).contains_key(b"gone".as_slice()));
+    fixture.write_filler_records();
+    assert!(!fixture.stored_values(0).contains_key(b"gone".as_slice()));
     fixture.kill(FOLLOWER);
     let disk = fixture.disk(FOLLOWER);
     for path in fixture.files(FOLLOWER).keys() {
@@ -63,10 +66,10 @@ fn replica_reassigned_away_and_back_while_down_is_rebuilt() {
     fixture.put("kept", Some("1"));
     fixture.kill(FOLLOWER);
     fixture.reassign(&[1, 2]);
-    fixture.run(2);
+    fixture.run_for_secs(2);
     fixture.put("gone", None);
-    fixture.churn();
-    assert!(!fixture.stored(0).contains_key(b"gone".as_slice()));
+    fixture.write_filler_records();
+    assert!(!fixture.stored_values(0).contains_key(b"gone".as_slice()));
     fixture.reassign(&[1, 2, 3]);
     fixture.start(FOLLOWER);
     fixture.assert_replicas_serve(&["busy", "kept"]);
@@ -80,13 +83,13 @@ fn new_replica_starts_over_if_new_leader_has_compacted_more() {
     // Makes broker 1 the leader again.
     fixture.restart_with(1, "");
     fixture.put("gone", Some("private"));
-    fixture.churn();
+    fixture.write_filler_records();
     fixture.put("gone", None);
-    fixture.churn();
-    assert!(!fixture.stored(1).contains_key(b"gone".as_slice()));
+    fixture.write_filler_records();
+    assert!(!fixture.stored_values(1).contains_key(b"gone".as_slice()));
     fixture.reassign(&[1, 2, 3]);
     let (disk, simulation) = (fixture.disk(FOLLOWER), &mut fixture.cluster.simulation);
-    assert!(simulation.run_until(LIMIT, |_| disk.exists(&directory())));
+    assert!(simulation.run_until(TIMEOUT, |_| disk.exists(&partition_dir())));
     fixture.kill(0);
     fixture.start(0);
     fixture.assert_replicas_serve(&["busy"]);
@@ -101,12 +104,12 @@ fn corrupt_follower_keeps_its_log_if_only_two_replicas_exist() {
     fixture.kill(FOLLOWER);
     fixture.corrupt_segment(FOLLOWER, 1);
     fixture.put("b", Some("new"));
-    fixture.churn();
-    fixture.run(10);
+    fixture.write_filler_records();
+    fixture.run_for_secs(10);
     fixture.cluster.start(FOLLOWER).unwrap();
     let (disk, simulation) = (fixture.disk(FOLLOWER), &mut fixture.cluster.simulation);
-    assert!(!simulation.run_until(LIMIT, |_| disk.exists(&incomplete_copy_marker())));
-    assert!(disk.exists(&directory().join("damaged-ranges")));
+    assert!(!simulation.run_until(TIMEOUT, |_| disk.exists(&incomplete_copy_marker())));
+    assert!(disk.exists(&partition_dir().join("damaged-ranges")));
 }
 
 #[test]
@@ -145,8 +148,8 @@ fn corrupt_follower_is_rebuilt_if_leader_compacted_the_record() {
     fixture.kill(FOLLOWER);
     fixture.corrupt_segment(FOLLOWER, 1);
     fixture.put("b", Some("new"));
-    fixture.churn();
-    fixture.run(10);
+    fixture.write_filler_records();
+    fixture.run_for_secs(10);
     fixture.start(FOLLOWER);
     fixture.assert_replicas_serve(&["a", "b", "busy", "c"]);
 }
@@ -155,7 +158,7 @@ fn corrupt_follower_is_rebuilt_if_leader_compacted_the_record() {
 fn follower_that_lost_first_segment_is_rebuilt() {
     let mut fixture = Fixture::new(&[]);
     fixture.put("first", Some("1"));
-    fixture.churn();
+    fixture.write_filler_records();
     fixture.lose_first_segment(FOLLOWER);
     fixture.start(FOLLOWER);
     fixture.assert_replicas_serve(&["busy", "first"]);
@@ -164,25 +167,25 @@ fn follower_that_lost_first_segment_is_rebuilt() {
 #[test]
 fn rebuilding_replica_stays_unelectable_across_restart() {
     let mut fixture = Fixture::new(&[]);
-    fixture.begin_copy();
+    fixture.start_follower_rebuild();
     fixture.kill(FOLLOWER);
     fixture.cluster.start(FOLLOWER).unwrap();
-    let deadline = fixture.cluster.simulation.now() + LIMIT;
+    let deadline = fixture.cluster.simulation.now() + TIMEOUT;
     while fixture.disk(FOLLOWER).exists(&incomplete_copy_marker()) {
-        assert!(fixture.is_blocked(FOLLOWER));
+        assert!(fixture.is_unelectable(FOLLOWER));
         assert!(fixture.cluster.simulation.now() < deadline);
         fixture.cluster.simulation.run_for(Duration::from_millis(1));
     }
-    fixture.run(5);
+    fixture.run_for_secs(5);
     fixture.assert_replicas_serve(&["busy", "first"]);
 }
 
 #[test]
 fn leader_is_reelected_if_it_crashes_while_follower_rebuilds() {
     let mut fixture = Fixture::with_replicas(&[1, 3], &[("min.insync.replicas", "2")]);
-    fixture.begin_copy();
+    fixture.start_follower_rebuild();
     fixture.cluster.crash(0, Crash::Machine);
-    fixture.run(15);
+    fixture.run_for_secs(15);
     fixture.start(0);
     fixture.assert_replicas_serve(&["busy", "first"]);
 }
@@ -195,23 +198,23 @@ fn returning_follower_keeps_its_log_if_only_two_replicas_exist() {
     );
     fixture.put("first", Some("1"));
     fixture.kill(FOLLOWER);
-    fixture.churn();
+    fixture.write_filler_records();
     fixture.cluster.start(FOLLOWER).unwrap();
     let (disk, simulation) = (fixture.disk(FOLLOWER), &mut fixture.cluster.simulation);
-    assert!(!simulation.run_until(LIMIT / 3, |_| disk.exists(&incomplete_copy_marker())));
+    assert!(!simulation.run_until(TIMEOUT / 3, |_| disk.exists(&incomplete_copy_marker())));
     fixture.assert_replicas_serve(&["busy", "first"]);
 }
 
 #[test]
 fn records_deleted_before_switch_to_compaction_stay_deleted() {
     let mut fixture = Fixture::new(&[("min.compaction.lag.ms", "600000")]);
-    fixture.set_policy("delete");
+    fixture.set_cleanup_policy("delete");
     for key in ["a", "b", "c"] {
         fixture.put(key, Some("1"));
     }
     fixture.kill(FOLLOWER);
     fixture.delete_records(2);
-    fixture.set_policy("compact");
+    fixture.set_cleanup_policy("compact");
     fixture.start(FOLLOWER);
     fixture.assert_replicas_serve(&["c"]);
 }
@@ -220,11 +223,11 @@ fn records_deleted_before_switch_to_compaction_stay_deleted() {
 fn records_purged_from_compacted_topic_are_not_copied_back() {
     let mut fixture = Fixture::with_replicas(&[1, 3], &[("min.insync.replicas", "1")]);
     fixture.put("purged", Some("1"));
-    fixture.churn();
+    fixture.write_filler_records();
     fixture.kill(FOLLOWER);
-    fixture.set_policy("delete");
+    fixture.set_cleanup_policy("delete");
     fixture.delete_records(10);
-    fixture.set_policy("compact");
+    fixture.set_cleanup_policy("compact");
     fixture.start(FOLLOWER);
     fixture.kill(0);
     fixture.start(0);
@@ -236,19 +239,19 @@ fn records_purged_from_compacted_topic_are_not_copied_back() {
 fn followers_keep_records_that_their_leader_lost() {
     let mut fixture = Fixture::new(&[]);
     fixture.put("first", Some("1"));
-    fixture.churn();
+    fixture.write_filler_records();
     // Broker 1 is the last ISR member, so it becomes the leader again.
     for follower in [1, 2] {
         assert!(fixture.cluster.stop(follower, Duration::from_secs(60)));
         if follower == 1 {
-            fixture.run(5);
+            fixture.run_for_secs(5);
         }
     }
     fixture.lose_first_segment(0);
     for member in 0..2 {
         fixture.cluster.start(member).unwrap();
     }
-    fixture.run(30);
+    fixture.run_for_secs(30);
     // Broker 3 is still eligible, and could win the election if it started at the same time.
     fixture.start(2);
     assert_eq!(fixture.partition().leader, BrokerId(1));
@@ -266,9 +269,13 @@ fn idle_partition_is_compacted_and_tombstone_expires() {
     ]);
     fixture.put("user", Some("private"));
     fixture.put("user", None);
-    fixture.run(10);
+    fixture.run_for_secs(10);
     for member in 0..3 {
-        assert_eq!(fixture.stored(member), KeyValues::new(), "node {member}");
+        assert_eq!(
+            fixture.stored_values(member),
+            KeyValues::new(),
+            "node {member}"
+        );
     }
 }
 
@@ -295,7 +302,10 @@ fn replica_with_stale_metadata_keeps_tombstones() {
         .partition_one_way(controller, stale);
     fixture.kill(3);
     fixture.put("gone", None);
-    fixture.churn();
+    fixture.write_filler_records();
     assert_eq!(fixture.partition().in_sync, [BrokerId(2), BrokerId(3)]);
-    assert_eq!(fixture.stored(2).get(b"gone".as_slice()), Some(&None));
+    assert_eq!(
+        fixture.stored_values(2).get(b"gone".as_slice()),
+        Some(&None)
+    );
 }

@@ -52,7 +52,7 @@ fn leader_stops_waiting_for_replaced_transaction_coordinator() {
     };
     let mut fixture = Fixture::in_cluster(Cluster::with_controllers(&settings, 1), &[2, 3, 1], &[]);
     coordinator_of(&mut fixture, "creates the topic");
-    fixture.run(2);
+    fixture.run_for_secs(2);
     let mut ids = (0..50).map(|number| format!("id-{number}"));
     let id = ids.find(|id| coordinator_of(&mut fixture, id) == 3);
     let id = id.expect("an id that broker 3 coordinates");

@@ -4,7 +4,7 @@ use environment::Disk;
 use environment_sim::Crash;
 
 use crate::lost_files::{KEYS, fixture_with_segments, remove_segment, stop_all};
-use crate::one_partition::{FOLLOWER, Fixture, LIMIT, directory, incomplete_copy_marker};
+use crate::one_partition::{FOLLOWER, Fixture, TIMEOUT, incomplete_copy_marker, partition_dir};
 
 const BASE_OFFSET_BYTE: u64 = 7;
 const LEADER_EPOCH_BYTE: u64 = 14;
@@ -12,8 +12,7 @@ const RECORD_BYTE: u64 = 65;
 
 /// Returns a stopped cluster in which both followers have lost their first segment. Every fetch
 /// returns one batch, and the leader's first scrub runs 60 s after startup.
-// RENAME without_first_segments fixture_without_first_segments
-fn without_first_segments(policy: &str) -> Fixture {
+fn fixture_without_first_segments(policy: &str) -> Fixture {
     let configs = [
         ("cleanup.policy", policy),
         ("min.insync.replicas", "1"),
@@ -35,19 +34,18 @@ fn without_first_segments(policy: &str) -> Fixture {
 /// Starts the leader, flips a bit in one of its segments, and starts the followers.
 fn start_with_corrupt_leader(fixture: &mut Fixture, base: i64, (byte, bit): (u64, u8)) {
     fixture.cluster.start(0).expect("the node starts");
-    fixture.run(5);
-    let path = directory().join(format!("{base:020}.log"));
+    fixture.run_for_secs(5);
+    let path = partition_dir().join(format!("{base:020}.log"));
     let flipped = fixture.disk(0).flip_bit(&path, byte, bit);
     flipped.expect("the segment exists");
     for follower in [1, 2] {
         fixture.cluster.start(follower).expect("the node starts");
     }
-    fixture.run(20);
+    fixture.run_for_secs(20);
 }
 
-// RENAME assert_heals assert_cluster_recovers
-fn assert_heals(fixture: &mut Fixture) {
-    fixture.run(130);
+fn assert_cluster_recovers(fixture: &mut Fixture) {
+    fixture.run_for_secs(130);
     fixture.assert_replicas_serve(&KEYS);
     for member in 0..3 {
         assert_eq!(count_files(fixture, member, "previous"), 0, "node {member}");
@@ -63,7 +61,7 @@ fn count_files(fixture: &Fixture, member: usize, extension: &str) -> usize {
 #[test]
 fn rebuilding_followers_can_repair_corrupt_leader() {
     for policy in ["delete", "compact"] {
-        let mut fixture = without_first_segments(policy);
+        let mut fixture = fixture_without_first_segments(policy);
         start_with_corrupt_leader(&mut fixture, 2, (RECORD_BYTE, 0));
         for follower in [1, 2] {
             assert!(
@@ -73,33 +71,33 @@ fn rebuilding_followers_can_repair_corrupt_leader() {
             fixture.cluster.crash(follower, Crash::Process);
             fixture.cluster.start(follower).unwrap();
         }
-        assert_heals(&mut fixture);
+        assert_cluster_recovers(&mut fixture);
     }
 }
 
 #[test]
 fn corrupt_base_offset_leaves_no_gap_on_followers() {
     for (base, bit) in [(2, 0), (2, 4), (4, 4)] {
-        let mut fixture = without_first_segments("delete");
+        let mut fixture = fixture_without_first_segments("delete");
         start_with_corrupt_leader(&mut fixture, base, (BASE_OFFSET_BYTE, bit));
-        assert_heals(&mut fixture);
+        assert_cluster_recovers(&mut fixture);
     }
 }
 
 #[test]
 fn corrupt_leader_epoch_is_not_copied() {
-    let mut fixture = without_first_segments("delete");
+    let mut fixture = fixture_without_first_segments("delete");
     start_with_corrupt_leader(&mut fixture, 2, (LEADER_EPOCH_BYTE, 0));
-    assert_heals(&mut fixture);
+    assert_cluster_recovers(&mut fixture);
 }
 
 #[test]
 fn rebuilding_followers_keep_old_segments_after_unclean_election() {
-    let mut fixture = without_first_segments("delete");
+    let mut fixture = fixture_without_first_segments("delete");
     start_with_corrupt_leader(&mut fixture, 2, (RECORD_BYTE, 0));
     fixture.cluster.crash(0, Crash::Machine);
     fixture.disk(0).wipe();
-    fixture.run(15);
+    fixture.run_for_secs(15);
     fixture.start(0);
     for key in KEYS {
         fixture.put(key, Some("new"));
@@ -112,7 +110,7 @@ fn rebuilding_followers_keep_old_segments_after_unclean_election() {
 #[test]
 fn rebuilding_follower_deletes_old_segments_if_two_replicas_in_sync() {
     let mut fixture = fixture_with_segments(&[1, 2, 3], &[("cleanup.policy", "delete")]);
-    assert!(fixture.cluster.stop(FOLLOWER, LIMIT));
+    assert!(fixture.cluster.stop(FOLLOWER, TIMEOUT));
     remove_segment(&fixture, FOLLOWER, 0);
     // The follower's rebuild cannot get past this corrupt record.
     fixture.corrupt_segment(0, 2);

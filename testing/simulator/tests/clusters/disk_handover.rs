@@ -14,13 +14,11 @@ use types::{BrokerId, Offset};
 
 use crate::one_partition::{FOLLOWER, Fixture};
 use crate::test_client::{send_request, single_batch_fetch};
-use crate::workload_fixture::member;
+use crate::workload_fixture::member_index;
 
 const LEADER: usize = 0;
-// RENAME HUNG HUNG_FLUSH_DELAY
-const HUNG: Duration = Duration::from_secs(3600);
-// RENAME UNFLUSHED NO_FORCED_FLUSH
-const UNFLUSHED: (&str, &str) = ("flush.messages", "1000000");
+const HUNG_FLUSH_DELAY: Duration = Duration::from_secs(3600);
+const NO_FORCED_FLUSH: (&str, &str) = ("flush.messages", "1000000");
 const MIN_ISR_2: (&str, &str) = ("min.insync.replicas", "2");
 const MIN_ISR_1: (&str, &str) = ("min.insync.replicas", "1");
 
@@ -33,17 +31,15 @@ fn settings() -> ClusterSettings {
 }
 
 /// Creates a topic with one record, led by broker 1.
-// RENAME fixture_in start_fixture_in
-fn fixture_in(cluster: Cluster, replicas: &[i32], configs: &[(&str, &str)]) -> Fixture {
+fn start_fixture_in(cluster: Cluster, replicas: &[i32], configs: &[(&str, &str)]) -> Fixture {
     let plain = [("cleanup.policy", "delete"), ("segment.ms", "3600000")];
     let mut fixture = Fixture::in_cluster(cluster, replicas, &[&plain, configs].concat());
     fixture.put("first", Some("1"));
     fixture
 }
 
-// RENAME fixture start_fixture
-fn fixture(configs: &[(&str, &str)]) -> Fixture {
-    fixture_in(Cluster::new(&settings()), &[1, 2, 3], configs)
+fn start_fixture(configs: &[(&str, &str)]) -> Fixture {
+    start_fixture_in(Cluster::new(&settings()), &[1, 2, 3], configs)
 }
 
 /// Fills a disk until less than the reserve is free, so that only the metadata log can grow.
@@ -71,7 +67,7 @@ fn assert_writes_resume(fixture: &mut Fixture, seconds: u64) {
 }
 
 fn assert_readable(fixture: &mut Fixture) {
-    let leader = member(fixture.partition().leader);
+    let leader = member_index(fixture.partition().leader);
     let response = send_request(
         &mut fixture.cluster,
         leader,
@@ -93,30 +89,30 @@ fn delay_flushes(fixture: &mut Fixture, member: usize, flush: Duration) {
 fn leader_with_full_disk_steps_down_and_rejoins_when_space_is_freed() {
     let zookeeper = Cluster::on_zookeeper(&settings(), SimZookeeperSettings::default());
     for cluster in [Cluster::new(&settings()), zookeeper] {
-        let mut fixture = fixture_in(cluster, &[1, 2, 3], &[UNFLUSHED, MIN_ISR_2]);
+        let mut fixture = start_fixture_in(cluster, &[1, 2, 3], &[NO_FORCED_FLUSH, MIN_ISR_2]);
         fill_disk(&fixture, LEADER);
         assert_eq!(produce(&mut fixture), Some(ErrorCode::KafkaStorageError));
         assert_writes_resume(&mut fixture, 4);
-        fixture.run(30);
-        assert!(fixture.is_blocked(LEADER));
+        fixture.run_for_secs(30);
+        assert!(fixture.is_unelectable(LEADER));
         fixture.disk(LEADER).set_free_space(1 << 30);
-        fixture.run(5);
-        assert!(fixture.is_blocked(LEADER));
-        fixture.run(10);
+        fixture.run_for_secs(5);
+        assert!(fixture.is_unelectable(LEADER));
+        fixture.run_for_secs(10);
         fixture.assert_replicas_serve(&["first", "large"]);
     }
 }
 
 #[test]
 fn leader_with_no_free_space_steps_down() {
-    let mut fixture = fixture(&[UNFLUSHED, MIN_ISR_2]);
+    let mut fixture = start_fixture(&[NO_FORCED_FLUSH, MIN_ISR_2]);
     fixture.disk(LEADER).set_free_space(0);
     assert_writes_resume(&mut fixture, 6);
 }
 
 #[test]
 fn exceeded_disk_quota_is_treated_as_full_volume() {
-    let mut fixture = fixture(&[UNFLUSHED, MIN_ISR_2]);
+    let mut fixture = start_fixture(&[NO_FORCED_FLUSH, MIN_ISR_2]);
     fixture.disk(LEADER).inject(DiskFault {
         operation: DiskOperation::Write,
         path_contains: "users-0".into(),
@@ -124,19 +120,19 @@ fn exceeded_disk_quota_is_treated_as_full_volume() {
         times: 1,
     });
     assert_eq!(produce(&mut fixture), Some(ErrorCode::KafkaStorageError));
-    fixture.run(2);
+    fixture.run_for_secs(2);
     assert_eq!(fixture.partition().leader, BrokerId(2));
-    fixture.run(15);
+    fixture.run_for_secs(15);
     fixture.assert_replicas_serve(&["first"]);
 }
 
 #[test]
 fn follower_with_full_disk_leaves_isr_but_still_deletes_records() {
-    let mut fixture = fixture(&[UNFLUSHED, MIN_ISR_2]);
+    let mut fixture = start_fixture(&[NO_FORCED_FLUSH, MIN_ISR_2]);
     fill_disk(&fixture, FOLLOWER);
     assert_writes_resume(&mut fixture, 3);
     fixture.delete_records(1);
-    fixture.run(2);
+    fixture.run_for_secs(2);
     let follower = fixture.cluster.broker(FOLLOWER).expect("a running broker");
     assert_eq!(follower.replica_views()[0].log_start, Offset(1));
 }
@@ -144,15 +140,15 @@ fn follower_with_full_disk_leaves_isr_but_still_deletes_records() {
 #[test]
 fn reads_and_deletions_work_when_all_disks_are_full() {
     for min_isr in [MIN_ISR_1, MIN_ISR_2] {
-        let mut fixture = fixture(&[UNFLUSHED, min_isr]);
+        let mut fixture = start_fixture(&[NO_FORCED_FLUSH, min_isr]);
         (0..3).for_each(|member| fill_disk(&fixture, member));
         for _ in 0..10 {
             assert_ne!(produce(&mut fixture), Some(ErrorCode::None));
-            fixture.run(1);
+            fixture.run_for_secs(1);
         }
         let settled = fixture.partition();
         assert_eq!(settled.in_sync.len(), 3, "{settled:?}");
-        fixture.run(30);
+        fixture.run_for_secs(30);
         assert_eq!(fixture.partition(), settled);
         assert_readable(&mut fixture);
         fixture.delete_records(1);
@@ -161,10 +157,14 @@ fn reads_and_deletions_work_when_all_disks_are_full() {
 
 #[test]
 fn replica_with_full_disk_is_reelected_if_no_other_can_lead() {
-    let mut fixture = fixture_in(Cluster::new(&settings()), &[1, 2], &[UNFLUSHED, MIN_ISR_1]);
+    let mut fixture = start_fixture_in(
+        Cluster::new(&settings()),
+        &[1, 2],
+        &[NO_FORCED_FLUSH, MIN_ISR_1],
+    );
     fill_disk(&fixture, LEADER);
     assert_eq!(produce(&mut fixture), Some(ErrorCode::KafkaStorageError));
-    fixture.run(5);
+    fixture.run_for_secs(5);
     assert_eq!(fixture.partition().leader, BrokerId(2));
     fixture.kill(1);
     assert_eq!(fixture.partition().leader, BrokerId(1));
@@ -174,31 +174,31 @@ fn replica_with_full_disk_is_reelected_if_no_other_can_lead() {
 #[test]
 fn writes_resume_within_ten_seconds_if_required_flush_hangs() {
     for hung in [LEADER, FOLLOWER] {
-        let mut fixture = fixture(&[MIN_ISR_2]);
-        delay_flushes(&mut fixture, hung, HUNG);
+        let mut fixture = start_fixture(&[MIN_ISR_2]);
+        delay_flushes(&mut fixture, hung, HUNG_FLUSH_DELAY);
         assert_writes_resume(&mut fixture, 9);
     }
 }
 
 #[test]
 fn leader_steps_down_for_hung_background_flush_but_not_slow_one() {
-    let mut fixture = fixture(&[UNFLUSHED, MIN_ISR_2]);
+    let mut fixture = start_fixture(&[NO_FORCED_FLUSH, MIN_ISR_2]);
     let before = fixture.partition();
     delay_flushes(&mut fixture, LEADER, Duration::from_secs(20));
     for _ in 0..12 {
         fixture.put("first", Some("2"));
-        fixture.run(5);
+        fixture.run_for_secs(5);
     }
     assert_eq!(fixture.partition(), before);
-    delay_flushes(&mut fixture, LEADER, HUNG);
-    fixture.run(60);
+    delay_flushes(&mut fixture, LEADER, HUNG_FLUSH_DELAY);
+    fixture.run_for_secs(60);
     assert_eq!(fixture.partition().leader, BrokerId(2));
     fixture.put("first", Some("3"));
 }
 
 #[test]
 fn slow_leader_stays_leader_if_needed_for_min_isr() {
-    let mut fixture = fixture(&[("flush.messages", "1"), MIN_ISR_2]);
+    let mut fixture = start_fixture(&[("flush.messages", "1"), MIN_ISR_2]);
     fixture.kill(2);
     delay_flushes(&mut fixture, LEADER, Duration::from_millis(3_500));
     for _ in 0..6 {
@@ -209,19 +209,19 @@ fn slow_leader_stays_leader_if_needed_for_min_isr() {
 
 #[test]
 fn slow_follower_stays_out_of_isr_until_disk_recovers() {
-    let mut fixture = fixture(&[MIN_ISR_2]);
+    let mut fixture = start_fixture(&[MIN_ISR_2]);
     delay_flushes(&mut fixture, FOLLOWER, Duration::from_secs(4));
-    while !fixture.is_blocked(FOLLOWER) {
+    while !fixture.is_unelectable(FOLLOWER) {
         assert_writes_resume(&mut fixture, 9);
     }
     let withdrawn = fixture.partition();
     for _ in 0..60 {
         assert_writes_resume(&mut fixture, 1);
-        fixture.run(1);
+        fixture.run_for_secs(1);
     }
     assert_eq!(fixture.partition(), withdrawn);
     delay_flushes(&mut fixture, FOLLOWER, Duration::ZERO);
-    fixture.run(20);
+    fixture.run_for_secs(20);
     fixture.assert_replicas_serve(&["first", "large"]);
 }
 
@@ -230,15 +230,18 @@ fn writes_resume_if_replica_runs_out_of_file_descriptors() {
     // Node 1 is the only controller. The other two are the leader and a follower.
     for exhausted in [1, 2] {
         let cluster = Cluster::with_controllers(&settings(), 1);
-        let configs = [UNFLUSHED, MIN_ISR_2, ("segment.ms", "100")];
-        let mut fixture = fixture_in(cluster, &[2, 3, 1], &configs);
+        let configs = [NO_FORCED_FLUSH, MIN_ISR_2, ("segment.ms", "100")];
+        let mut fixture = start_fixture_in(cluster, &[2, 3, 1], &configs);
         fixture.disk(exhausted).exhaust_descriptors();
-        fixture.run(1);
+        fixture.run_for_secs(1);
         assert_writes_resume(&mut fixture, 4);
         let partition = fixture.partition();
-        assert!(fixture.is_blocked(exhausted), "{exhausted}: {partition:?}");
+        assert!(
+            fixture.is_unelectable(exhausted),
+            "{exhausted}: {partition:?}"
+        );
         fixture.disk(exhausted).clear_faults();
-        fixture.run(15);
+        fixture.run_for_secs(15);
         fixture.assert_replicas_serve(&["first", "large"]);
     }
 }

@@ -13,8 +13,7 @@ use protocol::messages::list_offsets::{
 };
 use simulator::{Cluster, ClusterSettings, Workload, WorkloadSettings};
 
-// RENAME LIMIT TIMEOUT
-const LIMIT: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 
 fn start_with_workload(properties: &str) -> (Cluster, Arc<Workload>) {
     let mut cluster = Cluster::new(&ClusterSettings {
@@ -24,21 +23,19 @@ fn start_with_workload(properties: &str) -> (Cluster, Arc<Workload>) {
     });
     cluster.start(0).expect("the node starts");
     let workload = cluster.start_workload(WorkloadSettings::default());
-    write(&mut cluster, &workload, 50);
+    wait_for_acks(&mut cluster, &workload, 50);
     (cluster, workload)
 }
 
-// RENAME write wait_for_acks
-fn write(cluster: &mut Cluster, workload: &Workload, records: usize) {
-    let wanted = workload.acknowledged() + records;
+fn wait_for_acks(cluster: &mut Cluster, workload: &Workload, records: usize) {
+    let target = workload.acknowledged() + records;
     let written = cluster
         .simulation
-        .run_until(LIMIT, |_| workload.acknowledged() >= wanted);
+        .run_until(TIMEOUT, |_| workload.acknowledged() >= target);
     assert!(written, "{:?}", workload.observed().errors);
 }
 
-// RENAME log_start log_start_offset
-fn log_start(cluster: &mut Cluster) -> i64 {
+fn log_start_offset(cluster: &mut Cluster) -> i64 {
     const EARLIEST: i64 = -2;
     let request = ListOffsetsRequest {
         topics: vec![ListOffsetsTopic {
@@ -65,9 +62,9 @@ fn retention_keeps_running_with_short_check_interval() {
     let mut before = 0;
     // After the first retention pass, some deleted segment is always waiting to be removed.
     for _ in 0..3 {
-        write(&mut cluster, &workload, 50);
+        wait_for_acks(&mut cluster, &workload, 50);
         cluster.simulation.run_for(Duration::from_secs(1));
-        let start = log_start(&mut cluster);
+        let start = log_start_offset(&mut cluster);
         assert!(start > before, "{start} after {before}");
         before = start;
     }
@@ -95,8 +92,7 @@ fn full_volume_reports_zero_usable_bytes_until_space_is_freed() {
     );
     assert_eq!(usable(&mut cluster), 0);
     disk.set_capacity(usage.total);
-    write(&mut cluster, &workload, 50);
+    wait_for_acks(&mut cluster, &workload, 50);
     cluster.simulation.run_for(Duration::from_secs(2));
     assert!(usable(&mut cluster) > 0);
 }
-// RENAME all wanted target

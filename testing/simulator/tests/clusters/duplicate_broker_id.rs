@@ -25,7 +25,7 @@ fn start_with_duplicate(seed: u64) -> Cluster {
         },
     };
     let mut cluster = Cluster::with_controllers(&settings, 1);
-    cluster.copy_id(DUPLICATE, BROKER);
+    cluster.copy_node_id(DUPLICATE, BROKER);
     for member in [CONTROLLER, 1, BROKER] {
         cluster.start(member).expect("the node starts");
     }
@@ -39,8 +39,7 @@ fn start_with_duplicate(seed: u64) -> Cluster {
 }
 
 /// Returns the node that holds the unfenced registration for the duplicated ID.
-// RENAME owner id_owner
-fn owner(cluster: &Cluster) -> Option<usize> {
+fn id_owner(cluster: &Cluster) -> Option<usize> {
     let controller = cluster.controller(CONTROLLER)?;
     let image = controller.image();
     let id = i32::try_from(BROKER + 1).expect("a small number");
@@ -55,7 +54,7 @@ fn owner(cluster: &Cluster) -> Option<usize> {
 fn wait_for_owner(cluster: &mut Cluster, member: usize, limit: Duration) -> bool {
     let end = cluster.simulation.now() + limit;
     while cluster.simulation.now() < end {
-        if owner(cluster) == Some(member) {
+        if id_owner(cluster) == Some(member) {
             return true;
         }
         cluster.simulation.run_for(STEP);
@@ -75,7 +74,7 @@ fn running_broker_keeps_id_despite_disconnects_and_pauses() {
             }
             for _ in 0..100 {
                 cluster.simulation.run_for(STEP);
-                assert_ne!(owner(&cluster), Some(DUPLICATE), "seed {seed}, {round}");
+                assert_ne!(id_owner(&cluster), Some(DUPLICATE), "seed {seed}, {round}");
             }
         }
         assert!(wait_for_owner(&mut cluster, BROKER, SESSION_TIMEOUT));
@@ -89,17 +88,15 @@ fn restarted_broker_regains_id_before_duplicate_can_take_it() {
         cluster.crash(BROKER, Crash::Process);
         cluster.simulation.run_for(Duration::from_millis(100));
         cluster.start(BROKER).expect("the node restarts");
-        let at_once = wait_for_owner(&mut cluster, BROKER, SESSION_TIMEOUT / 3);
-        assert!(at_once, "seed {seed}");
+        let is_immediate = wait_for_owner(&mut cluster, BROKER, SESSION_TIMEOUT / 3);
+        assert!(is_immediate, "seed {seed}");
         cluster.simulation.run_for(Duration::from_secs(1));
         cluster.crash(BROKER, Crash::Process);
-        let early = wait_for_owner(&mut cluster, DUPLICATE, SESSION_TIMEOUT / 2);
-        assert!(!early, "seed {seed}");
+        let is_early = wait_for_owner(&mut cluster, DUPLICATE, SESSION_TIMEOUT / 2);
+        assert!(!is_early, "seed {seed}");
         assert!(
             wait_for_owner(&mut cluster, DUPLICATE, SESSION_TIMEOUT),
             "seed {seed}"
         );
     }
 }
-// RENAME all at_once is_immediate
-// RENAME all early is_early

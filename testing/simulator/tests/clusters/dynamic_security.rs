@@ -17,8 +17,7 @@ use types::PartitionIndex;
 
 use crate::test_client::{send_request, start_request};
 
-// RENAME BROKER BROKER_RESOURCE_TYPE
-const BROKER: i8 = 4;
+const BROKER_RESOURCE_TYPE: i8 = 4;
 const JAAS: &str = "listener.name.users.plain.sasl.jaas.config";
 const SCRAM_JAAS: &str = "listener.name.users.scram-sha-256.sasl.jaas.config";
 const MECHANISMS: &str = "listener.name.users.sasl.enabled.mechanisms";
@@ -31,8 +30,7 @@ enum Store {
 }
 
 /// Returns a login module whose only user has the password `hunter2`.
-// RENAME module plain_login_module
-fn module(user: &str) -> String {
+fn plain_login_module(user: &str) -> String {
     format!(
         "org.apache.kafka.common.security.plain.PlainLoginModule required user_{user}=\"hunter2\";"
     )
@@ -47,7 +45,7 @@ fn start(store: Store) -> Cluster {
             "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,USERS:SASL_PLAINTEXT\n\
              sasl.enabled.mechanisms=PLAIN\n\
              {JAAS}={}\n",
-            module("file")
+            plain_login_module("file")
         ),
         simulation: SimulationSettings::default(),
     };
@@ -57,12 +55,12 @@ fn start(store: Store) -> Cluster {
     };
     for member in 0..NODES {
         let id = member + 1;
-        let more = match (store, member) {
+        let extra = match (store, member) {
             (Store::Kraft, 0) => ",CONTROLLER://n1:9093".to_owned(),
             (Store::Kraft, _) => String::new(),
             (Store::Zookeeper, _) => format!("\npassword.encoder.secret=secret{id}"),
         };
-        let lines = format!("listeners=PLAINTEXT://n{id}:9092,USERS://n{id}:9095{more}");
+        let lines = format!("listeners=PLAINTEXT://n{id}:9092,USERS://n{id}:9095{extra}");
         cluster.configure(member, &lines);
         cluster.start(member).expect("the node starts");
     }
@@ -83,8 +81,7 @@ fn restart(cluster: &mut Cluster, lines: &str) {
 }
 
 /// Returns the PLAIN users of a broker, or `None` if its listener is closed.
-// RENAME users plain_users
-fn users(cluster: &Cluster, member: usize) -> Option<String> {
+fn plain_users(cluster: &Cluster, member: usize) -> Option<String> {
     let security = cluster.broker(member).expect("running").listener_security();
     let users = security.sasl("USERS")?.users;
     assert!(users.values().all(|password| password.matches("hunter2")));
@@ -92,8 +89,7 @@ fn users(cluster: &Cluster, member: usize) -> Option<String> {
 }
 
 /// Returns a request that sets the keys that have a value and deletes the others.
-// RENAME change alter_request
-fn change(broker: &str, values: &[(&str, Option<&str>)]) -> IncrementalAlterConfigsRequest {
+fn alter_request(broker: &str, values: &[(&str, Option<&str>)]) -> IncrementalAlterConfigsRequest {
     let configs = values.iter().map(|(key, value)| AlterableConfig {
         name: (*key).into(),
         config_operation: i8::from(value.is_none()),
@@ -101,7 +97,7 @@ fn change(broker: &str, values: &[(&str, Option<&str>)]) -> IncrementalAlterConf
     });
     IncrementalAlterConfigsRequest {
         resources: vec![AlterConfigsResource {
-            resource_type: BROKER,
+            resource_type: BROKER_RESOURCE_TYPE,
             resource_name: broker.into(),
             configs: configs.collect(),
         }],
@@ -109,8 +105,7 @@ fn change(broker: &str, values: &[(&str, Option<&str>)]) -> IncrementalAlterConf
     }
 }
 
-// RENAME outcome to_result
-fn outcome(code: i16, message: Option<protocol::Text>) -> Result<(), String> {
+fn to_result(code: i16, message: Option<protocol::Text>) -> Result<(), String> {
     if code == ErrorCode::None.code() {
         return Ok(());
     }
@@ -126,21 +121,23 @@ fn send(
     let response = send_request(cluster, member, 1, request)
         .responses
         .remove(0);
-    outcome(response.error_code, response.error_message)
+    to_result(response.error_code, response.error_message)
 }
 
 /// Makes `user` the only user of a broker.
 fn set_user(cluster: &mut Cluster, member: usize, user: &str) -> Result<(), String> {
-    let request = change(&(member + 1).to_string(), &[(JAAS, Some(&module(user)))]);
+    let request = alter_request(
+        &(member + 1).to_string(),
+        &[(JAAS, Some(&plain_login_module(user)))],
+    );
     send(cluster, member, &request)
 }
 
 /// Replaces all dynamic settings of broker 2 with AlterConfigs.
-// RENAME replace replace_configs
-fn replace(cluster: &mut Cluster, jaas: &str, validate_only: bool) -> Result<(), String> {
+fn replace_configs(cluster: &mut Cluster, jaas: &str, validate_only: bool) -> Result<(), String> {
     let request = AlterConfigsRequest {
         resources: vec![alter_configs::request::AlterConfigsResource {
-            resource_type: BROKER,
+            resource_type: BROKER_RESOURCE_TYPE,
             resource_name: "2".into(),
             configs: vec![alter_configs::request::AlterableConfig {
                 name: JAAS.into(),
@@ -150,7 +147,7 @@ fn replace(cluster: &mut Cluster, jaas: &str, validate_only: bool) -> Result<(),
         validate_only,
     };
     let response = send_request(cluster, 1, 2, &request).responses.remove(0);
-    outcome(response.error_code, response.error_message)
+    to_result(response.error_code, response.error_message)
 }
 
 #[track_caller]
@@ -159,34 +156,32 @@ fn assert_rejected(outcome: Result<(), String>, reason: &str) {
     assert!(message.contains(reason), "{message}");
 }
 
-// RENAME znode read_config_znode
-fn znode(cluster: &Cluster, broker: usize) -> String {
-    let ensemble = cluster.simulation.zookeeper().expect("an ensemble");
-    let znode = ensemble.get(&format!("/config/brokers/{broker}"));
+fn read_config_znode(cluster: &Cluster, broker: usize) -> String {
+    let zookeeper = cluster.simulation.zookeeper().expect("an ensemble");
+    let znode = zookeeper.get(&format!("/config/brokers/{broker}"));
     String::from_utf8_lossy(&znode.expect("a znode").0).into_owned()
 }
 
 /// Writes a JAAS configuration for broker 2 to ZooKeeper, as a release without validation would
 /// have.
 fn store_unvalidated(cluster: &mut Cluster, jaas: &str) {
-    let clear = serde_json::json!({"version": 1, "config": {JAAS: jaas}});
+    let plaintext = serde_json::json!({"version": 1, "config": {JAAS: jaas}});
     let write = Write::Set {
         path: "/config/brokers/2".to_owned(),
-        data: clear.to_string().into(),
+        data: plaintext.to_string().into(),
         version: None,
     };
     let simulation = &mut cluster.simulation;
     let written =
-        simulation.with_zookeeper(|ensemble, now| ensemble.write_as_operator(now, &[write]));
+        simulation.with_zookeeper(|zookeeper, now| zookeeper.write_as_operator(now, &[write]));
     assert!(written.is_ok());
 }
 
 /// Returns a login module for a node that authenticates as `username` and accepts `users`.
-// RENAME node_module node_login_module
-fn node_module(own: &str, users: &[&str]) -> String {
+fn node_login_module(username: &str, users: &[&str]) -> String {
     let users = users.iter().map(|it| format!("user_{it}=\"hunter2\""));
     format!(
-        "org.apache.kafka.common.security.plain.PlainLoginModule required username=\"{own}\" \
+        "org.apache.kafka.common.security.plain.PlainLoginModule required username=\"{username}\" \
          password=\"hunter2\" {};",
         users.collect::<Vec<_>>().join(" ")
     )
@@ -197,7 +192,7 @@ fn start_with_inter_broker_sasl(store: Store) -> Cluster {
     let mut cluster = start(store);
     let lines = format!(
         "inter.broker.listener.name=USERS\nsasl.mechanism.inter.broker.protocol=PLAIN\n{JAAS}={}",
-        node_module("a", &["a"])
+        node_login_module("a", &["a"])
     );
     cluster.configure(0, &lines);
     restart(&mut cluster, &lines);
@@ -208,24 +203,33 @@ fn start_with_inter_broker_sasl(store: Store) -> Cluster {
 fn invalid_change_is_rejected_and_valid_change_applies_immediately() {
     for store in [Store::Kraft, Store::Zookeeper] {
         let cluster = &mut start(store);
-        let invalid = module("alice").replace(';', "");
+        let invalid = plain_login_module("alice").replace(';', "");
         for validate_only in [true, false] {
             let request = IncrementalAlterConfigsRequest {
                 validate_only,
-                ..change("2", &[(JAAS, Some(&invalid))])
+                ..alter_request("2", &[(JAAS, Some(&invalid))])
             };
             assert_rejected(send(cluster, 1, &request), "semicolon");
-            assert_rejected(replace(cluster, &invalid, validate_only), "semicolon");
+            assert_rejected(
+                replace_configs(cluster, &invalid, validate_only),
+                "semicolon",
+            );
         }
-        assert_eq!(replace(cluster, &module("alice"), true), Ok(()));
-        assert_eq!(users(cluster, 1).as_deref(), Some("file"));
-        assert_eq!(replace(cluster, &module("alice"), false), Ok(()));
-        assert_eq!(users(cluster, 1).as_deref(), Some("alice"));
+        assert_eq!(
+            replace_configs(cluster, &plain_login_module("alice"), true),
+            Ok(())
+        );
+        assert_eq!(plain_users(cluster, 1).as_deref(), Some("file"));
+        assert_eq!(
+            replace_configs(cluster, &plain_login_module("alice"), false),
+            Ok(())
+        );
+        assert_eq!(plain_users(cluster, 1).as_deref(), Some("alice"));
         assert_eq!(set_user(cluster, 1, "bob"), Ok(()));
-        assert_eq!(users(cluster, 1).as_deref(), Some("bob"));
+        assert_eq!(plain_users(cluster, 1).as_deref(), Some("bob"));
         restart(cluster, "");
-        assert_eq!(users(cluster, 1).as_deref(), Some("bob"));
-        assert_eq!(users(cluster, 0).as_deref(), Some("file"));
+        assert_eq!(plain_users(cluster, 1).as_deref(), Some("bob"));
+        assert_eq!(plain_users(cluster, 0).as_deref(), Some("file"));
     }
 }
 
@@ -233,15 +237,15 @@ fn invalid_change_is_rejected_and_valid_change_applies_immediately() {
 fn deletion_that_leaves_invalid_settings_is_rejected() {
     let cluster = &mut start(Store::Kraft);
     // The SCRAM login module is invalid, but it is unused while the listener enables only PLAIN.
-    let plain = module("alice");
-    let request = change(
+    let plain = plain_login_module("alice");
+    let request = alter_request(
         "2",
         &[(MECHANISMS, Some("PLAIN")), (SCRAM_JAAS, Some(&plain))],
     );
     assert_eq!(send(cluster, 1, &request), Ok(()));
-    let request = change("2", &[("sasl.enabled.mechanisms", Some("SCRAM-SHA-256"))]);
+    let request = alter_request("2", &[("sasl.enabled.mechanisms", Some("SCRAM-SHA-256"))]);
     assert_eq!(send(cluster, 1, &request), Ok(()));
-    let deletion = change("2", &[(MECHANISMS, None)]);
+    let deletion = alter_request("2", &[(MECHANISMS, None)]);
     assert_rejected(send(cluster, 1, &deletion), "ScramLoginModule");
 }
 
@@ -253,32 +257,32 @@ fn other_nodes_can_only_reset_a_brokers_security_settings() {
         (Store::Zookeeper, 9092),
     ] {
         let cluster = &mut start(store);
-        let alice = module("alice");
-        let both = change("2", &[(JAAS, Some(&alice)), (MECHANISMS, Some("PLAIN"))]);
+        let alice = plain_login_module("alice");
+        let both = alter_request("2", &[(JAAS, Some(&alice)), (MECHANISMS, Some("PLAIN"))]);
         assert_eq!(send(cluster, 1, &both), Ok(()));
         let mut send_to_node_1 = |request: &IncrementalAlterConfigsRequest| {
             let sent = start_request(cluster, (0, port), 1, request);
             let mut response = sent.wait::<IncrementalAlterConfigsRequest>(cluster);
             let response = response.responses.remove(0);
-            outcome(response.error_code, response.error_message)
+            to_result(response.error_code, response.error_message)
         };
         assert_rejected(send_to_node_1(&both), "Only broker 2");
         assert_rejected(
-            send_to_node_1(&change("2", &[(JAAS, None)])),
+            send_to_node_1(&alter_request("2", &[(JAAS, None)])),
             "Only broker 2",
         );
-        let default = change("", &[(JAAS, Some(&alice))]);
+        let default = alter_request("", &[(JAAS, Some(&alice))]);
         assert_rejected(send_to_node_1(&default), "default cluster level");
         assert_eq!(
-            send_to_node_1(&change("2", &[("max.connections", Some("99"))])),
+            send_to_node_1(&alter_request("2", &[("max.connections", Some("99"))])),
             Ok(())
         );
         assert_eq!(
-            send_to_node_1(&change("2", &[(JAAS, None), (MECHANISMS, None)])),
+            send_to_node_1(&alter_request("2", &[(JAAS, None), (MECHANISMS, None)])),
             Ok(())
         );
         cluster.simulation.run_for(Duration::from_secs(2));
-        assert_eq!(users(cluster, 1).as_deref(), Some("file"));
+        assert_eq!(plain_users(cluster, 1).as_deref(), Some("file"));
     }
 }
 
@@ -289,8 +293,8 @@ fn unauthorized_change_is_denied_before_validation() {
     let authorizer =
         "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer";
     restart(cluster, authorizer);
-    for jaas in [module("alice"), "invalid".to_owned()] {
-        let request = change("2", &[(JAAS, Some(&jaas))]);
+    for jaas in [plain_login_module("alice"), "invalid".to_owned()] {
+        let request = alter_request("2", &[(JAAS, Some(&jaas))]);
         let response = send_request(cluster, 1, 1, &request).responses.remove(0);
         let denied = ErrorCode::ClusterAuthorizationFailed.code();
         assert_eq!(
@@ -298,7 +302,7 @@ fn unauthorized_change_is_denied_before_validation() {
             (denied, None)
         );
     }
-    assert_eq!(users(cluster, 1).as_deref(), Some("file"));
+    assert_eq!(plain_users(cluster, 1).as_deref(), Some("file"));
 }
 
 #[test]
@@ -317,20 +321,20 @@ fn zookeeper_passwords_are_encrypted_with_per_broker_secret() {
     .enumerate()
     {
         assert_eq!(set_user(cluster, member, "alice"), Ok(()));
-        let stored = znode(cluster, member + 1);
+        let stored = read_config_znode(cluster, member + 1);
         assert!(
             stored.contains(fields) && !stored.contains("hunter2"),
             "{stored}"
         );
-        assert_eq!(users(cluster, member).as_deref(), Some("alice"));
+        assert_eq!(plain_users(cluster, member).as_deref(), Some("alice"));
     }
 
     // With a wrong secret, the listener does not fall back to the static configuration. Setting the
     // value again repairs it.
     restart(cluster, "password.encoder.secret=secret1");
-    assert_eq!(users(cluster, 1), None);
+    assert_eq!(plain_users(cluster, 1), None);
     assert_eq!(set_user(cluster, 1, "bob"), Ok(()));
-    assert_eq!(users(cluster, 1).as_deref(), Some("bob"));
+    assert_eq!(plain_users(cluster, 1).as_deref(), Some("bob"));
 }
 
 #[test]
@@ -341,61 +345,68 @@ fn old_encoder_secret_is_needed_for_one_restart_only() {
         cluster,
         "password.encoder.secret=new\npassword.encoder.old.secret=secret2",
     );
-    assert_eq!(users(cluster, 1).as_deref(), Some("alice"));
+    assert_eq!(plain_users(cluster, 1).as_deref(), Some("alice"));
     restart(cluster, "password.encoder.old.secret=");
-    assert_eq!(users(cluster, 1).as_deref(), Some("alice"));
+    assert_eq!(plain_users(cluster, 1).as_deref(), Some("alice"));
 }
 
 #[test]
 fn missing_encoder_secret_rejects_new_passwords_but_reads_plaintext() {
     let cluster = &mut start(Store::Zookeeper);
     assert_eq!(set_user(cluster, 1, "alice"), Ok(()));
-    store_unvalidated(cluster, &module("bob"));
+    store_unvalidated(cluster, &plain_login_module("bob"));
     restart(cluster, "password.encoder.secret=");
-    assert_eq!(users(cluster, 1).as_deref(), Some("bob"));
+    assert_eq!(plain_users(cluster, 1).as_deref(), Some("bob"));
     assert_rejected(
         set_user(cluster, 1, "carol"),
         "password.encoder.secret is not configured",
     );
     assert_eq!(
-        send(cluster, 1, &change("2", &[(MECHANISMS, Some("PLAIN"))])),
+        send(
+            cluster,
+            1,
+            &alter_request("2", &[(MECHANISMS, Some("PLAIN"))])
+        ),
         Ok(())
     );
 }
 
 #[test]
 fn inter_broker_listener_ignores_invalid_stored_settings() {
-    for invalid in ["invalid".to_owned(), node_module("a", &["b"])] {
+    for invalid in ["invalid".to_owned(), node_login_module("a", &["b"])] {
         let cluster = &mut start_with_inter_broker_sasl(Store::Zookeeper);
-        let valid = node_module("a", &["a", "b"]);
+        let valid = node_login_module("a", &["a", "b"]);
         assert_eq!(
-            send(cluster, 1, &change("2", &[(JAAS, Some(&valid))])),
+            send(cluster, 1, &alter_request("2", &[(JAAS, Some(&valid))])),
             Ok(())
         );
         store_unvalidated(cluster, &invalid);
         // A simulated broker has no locally cached copy of its settings, like a broker that has
         // just been upgraded.
         restart(cluster, "");
-        assert_eq!(users(cluster, 1).as_deref(), Some("a"));
-        assert_eq!(send(cluster, 1, &change("2", &[(JAAS, None)])), Ok(()));
+        assert_eq!(plain_users(cluster, 1).as_deref(), Some("a"));
+        assert_eq!(
+            send(cluster, 1, &alter_request("2", &[(JAAS, None)])),
+            Ok(())
+        );
     }
 }
 
 #[test]
 fn change_that_locks_out_node_user_is_rejected() {
     let cluster = &mut start_with_inter_broker_sasl(Store::Kraft);
-    let mut set = |jaas: String| send(cluster, 1, &change("2", &[(JAAS, Some(&jaas))]));
+    let mut set = |jaas: String| send(cluster, 1, &alter_request("2", &[(JAAS, Some(&jaas))]));
     for jaas in [
-        node_module("a", &["b"]),
-        node_module("b", &["a"]),
-        node_module("b", &["b"]),
-        node_module("a", &["a"]).replace("user_a=\"hunter2", "user_a=\"other"),
+        node_login_module("a", &["b"]),
+        node_login_module("b", &["a"]),
+        node_login_module("b", &["b"]),
+        node_login_module("a", &["a"]).replace("user_a=\"hunter2", "user_a=\"other"),
     ] {
         assert_rejected(set(jaas), "nodes authenticate");
     }
-    assert_eq!(set(node_module("a", &["a", "b"])), Ok(()));
-    assert_eq!(set(node_module("b", &["a", "b"])), Ok(()));
-    assert_eq!(set(node_module("b", &["b"])), Ok(()));
+    assert_eq!(set(node_login_module("a", &["a", "b"])), Ok(()));
+    assert_eq!(set(node_login_module("b", &["a", "b"])), Ok(()));
+    assert_eq!(set(node_login_module("b", &["b"])), Ok(()));
 }
 
 #[test]
@@ -403,9 +414,12 @@ fn setting_for_unknown_listener_is_rejected() {
     let cluster = &mut start(Store::Kraft);
     for name in ["USERS", "user"] {
         let key = JAAS.replace("users", name);
-        let request = change("2", &[(&key, Some(&module("alice")))]);
+        let request = alter_request("2", &[(&key, Some(&plain_login_module("alice")))]);
         assert_rejected(send(cluster, 1, &request), "does not name a listener");
-        assert_eq!(send(cluster, 1, &change("2", &[(&key, None)])), Ok(()));
+        assert_eq!(
+            send(cluster, 1, &alter_request("2", &[(&key, None)])),
+            Ok(())
+        );
     }
 }
 
@@ -413,22 +427,22 @@ fn setting_for_unknown_listener_is_rejected() {
 fn concurrent_changes_are_validated_together() {
     let cluster = &mut start(Store::Kraft);
     let scram = "org.apache.kafka.common.security.scram.ScramLoginModule required;";
-    let request = change("2", &[(SCRAM_JAAS, Some(scram))]);
+    let request = alter_request("2", &[(SCRAM_JAAS, Some(scram))]);
     assert_eq!(send(cluster, 1, &request), Ok(()));
     // Each change is valid alone: the SCRAM module is only parsed while its mechanism is enabled.
     let requests = [
-        change("2", &[(MECHANISMS, Some("PLAIN,SCRAM-SHA-256"))]),
-        change("2", &[(SCRAM_JAAS, Some(&module("alice")))]),
+        alter_request("2", &[(MECHANISMS, Some("PLAIN,SCRAM-SHA-256"))]),
+        alter_request("2", &[(SCRAM_JAAS, Some(&plain_login_module("alice")))]),
     ];
     let sent = requests.map(|request| start_request(cluster, (1, 9092), 1, &request));
     let accepted = sent.map(|sent| {
         let mut response = sent.wait::<IncrementalAlterConfigsRequest>(cluster);
         let response = response.responses.remove(0);
-        outcome(response.error_code, response.error_message).is_ok()
+        to_result(response.error_code, response.error_message).is_ok()
     });
     assert_ne!(accepted[0], accepted[1]);
     restart(cluster, "");
-    assert_eq!(users(cluster, 1).as_deref(), Some("file"));
+    assert_eq!(plain_users(cluster, 1).as_deref(), Some("file"));
 }
 
 #[test]
@@ -436,7 +450,7 @@ fn broker_with_closed_listener_does_not_lead() {
     let cluster = &mut start(Store::Zookeeper);
     assert_eq!(set_user(cluster, 1, "alice"), Ok(()));
     restart(cluster, "password.encoder.secret=wrong");
-    assert_eq!(users(cluster, 1), None);
+    assert_eq!(plain_users(cluster, 1), None);
     let request = CreateTopicsRequest {
         topics: vec![CreatableTopic {
             name: "orders".into(),
@@ -464,7 +478,3 @@ fn broker_with_closed_listener_does_not_lead() {
     assert_eq!(set_user(cluster, 1, "bob"), Ok(()));
     assert_eq!(leaders_after(cluster, 330), [1, 2]);
 }
-// RENAME all more extra
-// RENAME all own username
-// RENAME all ensemble zookeeper
-// RENAME all clear plaintext

@@ -19,8 +19,7 @@ const NODES: usize = 3;
 const TOPIC: &str = "events";
 const STEP: Duration = Duration::from_millis(1);
 
-// RENAME id broker_id
-fn id(member: usize) -> BrokerId {
+fn broker_id(member: usize) -> BrokerId {
     BrokerId(i32::try_from(member + 1).expect("a small number"))
 }
 
@@ -69,15 +68,15 @@ impl Fixture {
         limit: Duration,
         condition: impl Fn(&Image) -> bool,
     ) -> Duration {
-        let began = self.cluster.simulation.now();
+        let start = self.cluster.simulation.now();
         loop {
             let image = |member: &usize| self.cluster.controller(*member).map(|it| it.image());
             let mut images = members.iter().filter_map(image);
             if images.all(|image| condition(&image)) {
-                return self.cluster.simulation.now().since(began);
+                return self.cluster.simulation.now().since(start);
             }
             assert!(
-                self.cluster.simulation.now().since(began) < limit,
+                self.cluster.simulation.now().since(start) < limit,
                 "the condition was not met within {limit:?}"
             );
             self.cluster.simulation.run_for(STEP);
@@ -102,8 +101,8 @@ impl Fixture {
             let mut partitions = topic.partitions.values();
             partitions.all(|partition| {
                 partition.has_leader()
-                    && partition.leader != id(victim)
-                    && !partition.in_sync.contains(&id(victim))
+                    && partition.leader != broker_id(victim)
+                    && !partition.in_sync.contains(&broker_id(victim))
             })
         })
     }
@@ -114,9 +113,12 @@ fn killed_broker_is_replaced_once_connections_are_refused() {
     for seed in 0..20 {
         let mut fixture = Fixture::start(seed);
         let victim = (fixture.active_controller() + 1) % NODES;
-        let took = fixture.kill(victim);
+        let elapsed = fixture.kill(victim);
         // The bound allows for 50 ms of connection probes and one commit.
-        assert!(took < Duration::from_millis(100), "seed {seed}: {took:?}");
+        assert!(
+            elapsed < Duration::from_millis(100),
+            "seed {seed}: {elapsed:?}"
+        );
     }
 }
 
@@ -125,9 +127,12 @@ fn new_controller_fences_killed_controller_in_first_commit() {
     for seed in 0..20 {
         let mut fixture = Fixture::start(seed);
         let victim = fixture.active_controller();
-        let took = fixture.kill(victim);
+        let elapsed = fixture.kill(victim);
         // The connection probes run concurrently with the controller election.
-        assert!(took < Duration::from_millis(150), "seed {seed}: {took:?}");
+        assert!(
+            elapsed < Duration::from_millis(150),
+            "seed {seed}: {elapsed:?}"
+        );
     }
 }
 
@@ -142,24 +147,31 @@ fn paused_active_controller_is_replaced_without_fencing_others() {
             .simulation
             .pause(process, Duration::from_secs(10));
         let others: Vec<_> = (0..NODES).filter(|member| *member != victim).collect();
-        let took = fixture.run_until(&others, Duration::from_secs(9), |image| {
+        let elapsed = fixture.run_until(&others, Duration::from_secs(9), |image| {
             let topic = image.topic(TOPIC).expect("the topic");
             let mut partitions = topic.partitions.values();
             // The node may lead no partition, so also wait until it is fenced.
-            image.broker(id(victim)).is_none_or(|broker| broker.fenced)
-                && partitions
-                    .all(|partition| partition.has_leader() && partition.leader != id(victim))
+            image
+                .broker(broker_id(victim))
+                .is_none_or(|broker| broker.fenced)
+                && partitions.all(|partition| {
+                    partition.has_leader() && partition.leader != broker_id(victim)
+                })
         });
         // The bound allows for the quorum fetch timeout, an election and a broker session.
         let limit = Duration::from_millis(1_000 + 500 + 3_000 + 300);
-        assert!(took < limit, "seed {seed}: {took:?}");
+        assert!(elapsed < limit, "seed {seed}: {elapsed:?}");
         for member in others {
             let image = fixture
                 .cluster
                 .controller(member)
                 .expect("a running node")
                 .image();
-            let fenced = |it: &usize| image.broker(id(*it)).is_none_or(|broker| broker.fenced);
+            let fenced = |it: &usize| {
+                image
+                    .broker(broker_id(*it))
+                    .is_none_or(|broker| broker.fenced)
+            };
             let fenced: Vec<_> = (0..NODES).filter(fenced).collect();
             assert_eq!(fenced, [victim], "seed {seed}");
         }
@@ -171,11 +183,14 @@ fn graceful_shutdown_transfers_leadership_without_heartbeat_delay() {
     for seed in 0..10 {
         let mut fixture = Fixture::start(seed);
         let victim = (fixture.active_controller() + 1) % NODES;
-        let began = fixture.cluster.simulation.now();
+        let start = fixture.cluster.simulation.now();
         assert!(fixture.cluster.stop(victim, Duration::from_secs(10)));
-        let took = fixture.cluster.simulation.now().since(began);
+        let elapsed = fixture.cluster.simulation.now().since(start);
         // The bound allows for two commits, with one heartbeat from each broker in between.
-        assert!(took < Duration::from_millis(150), "seed {seed}: {took:?}");
+        assert!(
+            elapsed < Duration::from_millis(150),
+            "seed {seed}: {elapsed:?}"
+        );
     }
 }
 
@@ -269,25 +284,23 @@ fn metadata_response_after_crash_never_lists_dead_leader() {
             .cluster
             .simulation
             .run_for(Duration::from_millis(200));
-        let died = fixture.cluster.simulation.now();
+        let crashed_at = fixture.cluster.simulation.now();
         fixture.kill(victim);
         fixture
             .cluster
             .simulation
             .run_for(Duration::from_millis(500));
         let responses = poller.responses.lock().expect("not poisoned");
-        let reported = responses.iter().filter(|(sent_at, _)| *sent_at > died);
+        let reported = responses
+            .iter()
+            .filter(|(sent_at, _)| *sent_at > crashed_at);
         let reported: Vec<_> = reported.map(|(_, leaders)| leaders).collect();
-        let dead = id(victim).0;
+        let dead = broker_id(victim).0;
         assert!(reported.len() > 10, "seed {seed}: {reported:?}");
-        let named = reported
+        let stale_responses = reported
             .iter()
             .filter(|leaders| leaders.contains(&dead))
             .count();
-        assert_eq!(named, 0, "seed {seed}: {reported:?}");
+        assert_eq!(stale_responses, 0, "seed {seed}: {reported:?}");
     }
 }
-// RENAME all took elapsed
-// RENAME all began start
-// RENAME all died crashed_at
-// RENAME all named stale_responses

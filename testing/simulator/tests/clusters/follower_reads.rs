@@ -3,20 +3,20 @@
 use crate::workload_fixture::{WorkloadFixture, seeds};
 use environment_sim::{Crash, NetworkSettings};
 
-// RENAME BY_RACK RACK_AWARE_SELECTOR
-const BY_RACK: &str =
+const RACK_AWARE_SELECTOR: &str =
     "replica.selector.class=org.apache.kafka.common.replica.RackAwareReplicaSelector\n";
 
 #[test]
 fn follower_serves_only_committed_records() {
-    let (mut sent, mut read) = (0, 0);
+    let (mut redirects, mut follower_records) = (0, 0);
     for seed in seeds(5) {
         let network = NetworkSettings {
             slow_per_million: 5_000,
             ..NetworkSettings::default()
         };
-        let min = [("min.insync.replicas", "2")];
-        let mut fixture = WorkloadFixture::start_in_rack(seed, network, BY_RACK, &min, "r2");
+        let min_isr = [("min.insync.replicas", "2")];
+        let mut fixture =
+            WorkloadFixture::start_in_rack(seed, network, RACK_AWARE_SELECTOR, &min_isr, "r2");
         fixture.wait_for_acks(100, "at first");
         for victim in [0, 1, 2] {
             fixture.cluster.crash(victim, Crash::Process);
@@ -29,12 +29,12 @@ fn follower_serves_only_committed_records() {
         let observed = history.observed;
         // Summed over all seeds, because there are no redirects if the leaders are in the
         // consumers' rack.
-        sent += observed.redirects;
-        read += observed.follower_records;
+        redirects += observed.redirects;
+        follower_records += observed.follower_records;
     }
     assert!(
-        sent > 10 && read > 500,
-        "sent {sent} times, {read} records read"
+        redirects > 10 && follower_records > 500,
+        "sent {redirects} times, {follower_records} records read"
     );
 }
 
@@ -44,6 +44,3 @@ fn leader_serves_all_racks_without_replica_selector() {
     fixture.wait_for_acks(100, "at first");
     assert_eq!(fixture.finish_without_violations().observed.redirects, 0);
 }
-// RENAME all sent redirects
-// RENAME all read follower_records
-// RENAME all min min_isr

@@ -44,16 +44,18 @@ fn run_history(nodes: usize, seed: u64, crash: Crash, properties: &str) -> Group
             "seed {seed}, round {round}: stuck after {:?}",
             consumers.observed().errors
         );
-        let more = cluster
+        let extra_time = cluster
             .simulation
             .random()
             .between(Duration::ZERO, Duration::from_millis(500));
-        cluster.simulation.run_for(more);
+        cluster.simulation.run_for(extra_time);
         let victim = cluster.simulation.random().below(nodes as u64);
         let victim = usize::try_from(victim).expect("a small number");
         cluster.crash(victim, crash);
-        let away = if nodes == 1 { 300 } else { 10_000 };
-        cluster.simulation.run_for(Duration::from_millis(away));
+        let downtime_ms = if nodes == 1 { 300 } else { 10_000 };
+        cluster
+            .simulation
+            .run_for(Duration::from_millis(downtime_ms));
         cluster
             .start(victim)
             .unwrap_or_else(|error| panic!("seed {seed}, round {round}: {error}"));
@@ -111,5 +113,3 @@ fn group_fails_over_with_its_offsets_partition() {
         assert_eq!(observed.contradictions, [""; 0], "seed {seed}");
     }
 }
-// RENAME all more extra_time
-// RENAME all away downtime_ms

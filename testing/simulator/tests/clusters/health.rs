@@ -9,8 +9,7 @@ use simulator::{Cluster, ClusterSettings};
 use crate::one_partition::Fixture;
 
 /// Returns the values of all series that start with `prefix`, from all nodes.
-// RENAME values metric_values
-fn values(cluster: &Cluster, prefix: &str) -> Vec<f64> {
+fn metric_values(cluster: &Cluster, prefix: &str) -> Vec<f64> {
     let mut values = Vec::new();
     for member in 0..cluster.len() {
         let mut text = Exposition::default();
@@ -42,7 +41,7 @@ fn idle_voters_report_no_lag_with_long_fetch_timeout() {
     cluster.simulation.run_for(Duration::from_secs(30));
     for _ in 0..20 {
         cluster.simulation.run_for(Duration::from_secs(1));
-        let lags = values(&cluster, "highwater_controller_voter_lag_seconds");
+        let lags = metric_values(&cluster, "highwater_controller_voter_lag_seconds");
         assert_eq!(lags.len(), 3);
         assert!(lags.iter().all(|lag| *lag < 1.0), "{lags:?}");
     }
@@ -58,16 +57,16 @@ fn follower_reports_unreachable_leader_until_link_recovers() {
     );
     let reporting = |fixture: &Fixture| {
         let series = "highwater_replicamanager_problem_replicas{problem=\"leader_unreachable\"}";
-        let counts = values(&fixture.cluster, series);
+        let counts = metric_values(&fixture.cluster, series);
         counts.into_iter().filter(|count| *count > 0.0).count()
     };
     assert_eq!(reporting(&fixture), 0);
     let [one, other] = [1, 2].map(|member| fixture.cluster.process(member));
     fixture.cluster.simulation.partition_one_way(one, other);
     fixture.cluster.simulation.partition_one_way(other, one);
-    fixture.run(20);
+    fixture.run_for_secs(20);
     assert_eq!(reporting(&fixture), 1);
     fixture.cluster.simulation.heal();
-    fixture.run(20);
+    fixture.run_for_secs(20);
     assert_eq!(reporting(&fixture), 0);
 }

@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use simulator::histories::{EDITION, Fault, Plan, Target, ZookeeperFault, run};
+use simulator::histories::{Fault, LATEST_EDITION, Plan, Target, ZookeeperFault, run};
 
 /// Runs the history of a seed and asserts that it violates no invariant.
 fn assert_seed_passes(edition: u32, seed: u64) {
@@ -21,14 +21,14 @@ fn same_seed_produces_same_trace() {
             run(&Plan::from_seed(seed), true),
             run(&Plan::from_seed(seed), true),
         );
-        for (number, (line, again)) in one.trace.iter().zip(&other.trace).enumerate() {
-            assert_eq!(line, again, "seed {seed}, line {number}");
+        for (number, (line, other_line)) in one.trace.iter().zip(&other.trace).enumerate() {
+            assert_eq!(line, other_line, "seed {seed}, line {number}");
         }
         assert_eq!(one.digest, other.digest, "seed {seed}");
         assert_eq!(one.trace.len(), other.trace.len(), "seed {seed}");
         assert_eq!(one.history, other.history, "seed {seed}");
-        let without = run(&Plan::from_seed(seed), false);
-        assert_eq!(without.digest, one.digest, "seed {seed}");
+        let untraced = run(&Plan::from_seed(seed), false);
+        assert_eq!(untraced.digest, one.digest, "seed {seed}");
     }
 }
 
@@ -43,7 +43,7 @@ fn simulation_generates_enough_events_and_records() {
 
 #[test]
 fn sample_seeds_violate_no_invariant() {
-    (100..104).for_each(|seed| assert_seed_passes(EDITION, seed));
+    (100..104).for_each(|seed| assert_seed_passes(LATEST_EDITION, seed));
 }
 
 /// A machine crashed twice while no controller was running, and was wrongly treated as having
@@ -404,14 +404,14 @@ fn transaction_completes_when_coordinator_has_stale_producer_epoch() {
 /// again.
 #[test]
 fn broker_rejoins_idle_partitions_after_zookeeper_session_expiry() {
-    let in_zookeeper = |plan: &Plan| plan.zookeeper.is_some();
+    let uses_zookeeper = |plan: &Plan| plan.zookeeper.is_some();
     let mut plans = (0..).map(|seed| Plan::from_edition(15, seed));
     let mut plan = plans
-        .find(in_zookeeper)
+        .find(uses_zookeeper)
         .expect("a plan that uses ZooKeeper");
     plan.producers.clear();
-    (plan.compacted, plan.retained) = (None, None);
-    plan.group = false;
+    (plan.compacted_topic_configs, plan.retention_topic) = (None, None);
+    plan.has_consumer_group = false;
     let expired = Fault::Ensemble(ZookeeperFault::Expired(Target::Leader));
     plan.faults = vec![(Duration::from_secs(20), expired)];
     assert_eq!(run(&plan, false).violations, [""; 0], "{plan}");
@@ -443,6 +443,3 @@ fn checker_accepts_truncation_by_unclean_leader_with_compacted_log() {
 fn retention_deletes_new_records_if_clock_is_far_ahead() {
     assert_seed_passes(16, 1_798_309_432_000_058);
 }
-// RENAME all again other_line
-// RENAME all without untraced
-// RENAME all in_zookeeper uses_zookeeper

@@ -192,15 +192,16 @@ fn follower_replaces_silent_connection() {
 #[test]
 fn follower_backs_off_reconnecting_to_paused_leader() {
     let mut cluster = replicated_cluster(LONG_TIMEOUTS);
-    let dials = |cluster: &Cluster| count_trace_lines(cluster, "n3/broker dials n2:9092");
-    let before = dials(&cluster);
+    let connection_attempts =
+        |cluster: &Cluster| count_trace_lines(cluster, "n3/broker dials n2:9092");
+    let before = connection_attempts(&cluster);
     let leader = cluster.process(LEADER);
     cluster.simulation.pause(leader, 28 * SECOND);
     cluster.simulation.run_for(29 * SECOND);
     assert!(
-        dials(&cluster) - before <= 4,
+        connection_attempts(&cluster) - before <= 4,
         "{}",
-        dials(&cluster) - before
+        connection_attempts(&cluster) - before
     );
     assert!(produce(&mut cluster, "orders", 1) < SECOND);
 }
@@ -240,7 +241,7 @@ fn forwarded_request_is_resent_to_new_controller() {
 #[test]
 fn new_replica_uses_separate_fetch_session_until_caught_up() {
     let mut cluster = new_cluster(3, 1, "");
-    let seen = cluster.observe_nodes();
+    let observations = cluster.observe_nodes();
     let mut cluster = start(cluster);
     create_topic(&mut cluster, "orders", &[2, 3]);
     create_topic(&mut cluster, "large", &[2]);
@@ -249,7 +250,8 @@ fn new_replica_uses_separate_fetch_session_until_caught_up() {
     }
     let large = image(&cluster).topic("large").unwrap().id;
     let fetches = || {
-        seen.requests::<FetchRequest>(LEADER)
+        observations
+            .requests::<FetchRequest>(LEADER)
             .into_iter()
             .map(|(_, it)| it)
     };
@@ -268,12 +270,11 @@ fn new_replica_uses_separate_fetch_session_until_caught_up() {
     assert!(delay < SECOND / 50, "{delay:?}");
 
     // The idle connection was closed, so the next new replica needs another one.
-    let dials = |cluster: &Cluster| count_trace_lines(cluster, "n3/broker dials n2:9092");
-    let before = dials(&cluster);
+    let connection_attempts =
+        |cluster: &Cluster| count_trace_lines(cluster, "n3/broker dials n2:9092");
+    let before = connection_attempts(&cluster);
     create_topic(&mut cluster, "next", &[2]);
     add_follower(&mut cluster, "next");
     cluster.simulation.run_for(SECOND);
-    assert_eq!(dials(&cluster), before + 1);
+    assert_eq!(connection_attempts(&cluster), before + 1);
 }
-// RENAME all seen observations
-// RENAME all dials connection_attempts

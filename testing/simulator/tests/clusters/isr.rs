@@ -2,26 +2,26 @@
 
 use std::time::Duration;
 
-use crate::workload_fixture::{NODES, WorkloadFixture, member, seeds};
+use crate::workload_fixture::{NODES, WorkloadFixture, member_index, seeds};
 use environment_sim::{Crash, NetworkSettings};
 
 /// Finds a partition whose leader is not on the active controller's node. Returns the partition,
 /// the leader and the third node.
 fn partition_not_led_by_controller(fixture: &WorkloadFixture) -> Option<(i32, usize, usize)> {
     let active = fixture.active_controller()?;
-    let apart = |partition: i32| {
-        let leader = member(fixture.partition(partition)?.leader);
+    let with_other_leader = |partition: i32| {
+        let leader = member_index(fixture.partition(partition)?.leader);
         let third = (0..NODES).find(|node| *node != active && *node != leader)?;
         (leader != active).then_some((partition, leader, third))
     };
-    (0..3).find_map(apart)
+    (0..3).find_map(with_other_leader)
 }
 
 #[test]
 fn lagging_follower_leaves_and_rejoins_isr() {
     for seed in seeds(5) {
-        let min = [("min.insync.replicas", "2")];
-        let mut fixture = WorkloadFixture::start(seed, NetworkSettings::default(), "", &min);
+        let min_isr = [("min.insync.replicas", "2")];
+        let mut fixture = WorkloadFixture::start(seed, NetworkSettings::default(), "", &min_isr);
         fixture.wait_for_acks(30, "at first");
         for partition in 0..3 {
             fixture.wait_for_partition("a full ISR", partition, |it| it.in_sync.len() == NODES);
@@ -37,7 +37,8 @@ fn lagging_follower_leaves_and_rejoins_isr() {
         fixture.wait_for_partition("a smaller ISR", partition, |it| it.in_sync.len() == 2);
         let after = fixture.partition(partition).expect("the partition exists");
         assert!(
-            member(after.leader) == leader && !after.in_sync.iter().any(|it| member(*it) == third)
+            member_index(after.leader) == leader
+                && !after.in_sync.iter().any(|it| member_index(*it) == third)
         );
         fixture.wait_for_acks(60, "without the lagging follower");
         fixture.cluster.simulation.heal();
@@ -52,8 +53,8 @@ fn lagging_follower_leaves_and_rejoins_isr() {
 #[test]
 fn partition_below_min_isr_rejects_writes_and_serves_nothing_new() {
     for seed in seeds(5) {
-        let min = [("min.insync.replicas", "3")];
-        let mut fixture = WorkloadFixture::start(seed, NetworkSettings::default(), "", &min);
+        let min_isr = [("min.insync.replicas", "3")];
+        let mut fixture = WorkloadFixture::start(seed, NetworkSettings::default(), "", &min_isr);
         fixture.wait_for_acks(30, "at first");
         fixture.cluster.crash(2, Crash::Process);
         for partition in 0..3 {
@@ -84,5 +85,3 @@ fn partition_below_min_isr_rejects_writes_and_serves_nothing_new() {
         fixture.finish_without_violations();
     }
 }
-// RENAME all apart with_other_leader
-// RENAME all min min_isr

@@ -21,20 +21,15 @@ use protocol::messages::describe_log_dirs::{DescribeLogDirsRequest, DescribeLogD
 use protocol::messages::metadata::{MetadataRequest, MetadataResponse};
 use simulator::{Cluster, ClusterSettings, Workload, WorkloadSettings, WorkloadSummary, checkers};
 
-// RENAME LIMIT TIMEOUT
-const LIMIT: Duration = Duration::from_secs(30);
-// RENAME FIRST FIRST_DIR
-const FIRST: &str = "/data";
-// RENAME SECOND SECOND_DIR
-const SECOND: &str = "/data2";
+const TIMEOUT: Duration = Duration::from_secs(30);
+const FIRST_DIR: &str = "/data";
+const SECOND_DIR: &str = "/data2";
 
-// RENAME cluster new_cluster
-fn cluster(seed: u64, nodes: usize) -> Cluster {
-    cluster_with(seed, nodes, "")
+fn new_cluster(seed: u64, nodes: usize) -> Cluster {
+    new_cluster_with(seed, nodes, "")
 }
 
-// RENAME cluster_with new_cluster_with
-fn cluster_with(seed: u64, nodes: usize, more: &str) -> Cluster {
+fn new_cluster_with(seed: u64, nodes: usize, properties: &str) -> Cluster {
     let simulation = SimulationSettings {
         seed,
         keeps_trace: true,
@@ -42,13 +37,15 @@ fn cluster_with(seed: u64, nodes: usize, more: &str) -> Cluster {
     };
     Cluster::new(&ClusterSettings {
         nodes,
-        properties: format!("log.dirs={FIRST},{SECOND}\nmetadata.log.dir={FIRST}\n{more}"),
+        properties: format!(
+            "log.dirs={FIRST_DIR},{SECOND_DIR}\nmetadata.log.dir={FIRST_DIR}\n{properties}"
+        ),
         simulation,
     })
 }
 
 fn start_with_workload(seed: u64) -> (Cluster, Arc<Workload>) {
-    let mut cluster = cluster(seed, 1);
+    let mut cluster = new_cluster(seed, 1);
     cluster.start(0).expect("the node starts");
     let workload = cluster.start_workload(WorkloadSettings {
         partitions: 4,
@@ -60,7 +57,7 @@ fn start_with_workload(seed: u64) -> (Cluster, Arc<Workload>) {
             observed
                 .acknowledged
                 .keys()
-                .filter(|place| place.0 == partition)
+                .filter(|key| key.0 == partition)
                 .count()
                 > 10
         })
@@ -68,7 +65,7 @@ fn start_with_workload(seed: u64) -> (Cluster, Arc<Workload>) {
     assert!(
         cluster
             .simulation
-            .run_until(LIMIT, |_| all_written(&workload.observed()))
+            .run_until(TIMEOUT, |_| all_written(&workload.observed()))
     );
     (cluster, workload)
 }
@@ -115,7 +112,7 @@ fn partitions(cluster: &mut Cluster) -> Vec<PartitionState> {
         .topics
         .iter()
         .find(|topic| topic.name.as_deref() == Some("events"));
-    let mut found: Vec<_> = topic
+    let mut states: Vec<_> = topic
         .expect("it exists")
         .partitions
         .iter()
@@ -125,8 +122,8 @@ fn partitions(cluster: &mut Cluster) -> Vec<PartitionState> {
             is_offline: partition.offline_replicas == [1],
         })
         .collect();
-    found.sort_unstable();
-    found
+    states.sort_unstable();
+    states
 }
 
 fn describe_log_dirs(cluster: &mut Cluster) -> DescribeLogDirsResponse {
@@ -137,7 +134,7 @@ fn read_back(cluster: &mut Cluster, workload: &Workload) {
     workload.read_back();
     let read = cluster
         .simulation
-        .run_until(LIMIT * 2, |_| workload.has_read_all());
+        .run_until(TIMEOUT * 2, |_| workload.has_read_all());
     assert!(
         read,
         "the consumer did not reach the log end, {:?}",
@@ -149,8 +146,8 @@ fn read_back(cluster: &mut Cluster, workload: &Workload) {
 #[test]
 fn replicas_are_spread_evenly_over_log_directories() {
     let (mut cluster, _) = start_with_workload(1);
-    assert_eq!(partitions_in(&cluster, FIRST).len(), 2);
-    assert_eq!(partitions_in(&cluster, SECOND).len(), 2);
+    assert_eq!(partitions_in(&cluster, FIRST_DIR).len(), 2);
+    assert_eq!(partitions_in(&cluster, SECOND_DIR).len(), 2);
     let response = describe_log_dirs(&mut cluster);
     let directories: Vec<_> = response
         .results
@@ -165,7 +162,7 @@ fn replicas_are_spread_evenly_over_log_directories() {
             (&*result.log_dir, result.error_code, partitions)
         })
         .collect();
-    assert_eq!(directories, [(FIRST, 0, 2), (SECOND, 0, 2)]);
+    assert_eq!(directories, [(FIRST_DIR, 0, 2), (SECOND_DIR, 0, 2)]);
 }
 
 /// Sends AlterReplicaLogDirs to broker 2 to place two partitions in its second directory. Returns
@@ -173,7 +170,7 @@ fn replicas_are_spread_evenly_over_log_directories() {
 fn request_second_directory(cluster: &mut Cluster) -> Vec<Option<ErrorCode>> {
     let request = AlterReplicaLogDirsRequest {
         dirs: vec![AlterReplicaLogDir {
-            path: SECOND.into(),
+            path: SECOND_DIR.into(),
             topics: vec![AlterReplicaLogDirTopic {
                 name: "placed".into(),
                 partitions: vec![0, 1],
@@ -189,7 +186,7 @@ fn request_second_directory(cluster: &mut Cluster) -> Vec<Option<ErrorCode>> {
 
 #[test]
 fn reassigned_replica_is_created_in_requested_directory() {
-    let mut cluster = cluster(7, 2);
+    let mut cluster = new_cluster(7, 2);
     for member in 0..2 {
         cluster.start(member).expect("the node starts");
     }
@@ -234,13 +231,16 @@ fn reassigned_replica_is_created_in_requested_directory() {
     cluster.simulation.run_for(Duration::from_secs(5));
     let described: DescribeLogDirsResponse =
         send_request(&mut cluster, 1, 4, &DescribeLogDirsRequest { topics: None });
-    let of = |directory: &str| {
+    let partition_count = |directory: &str| {
         let results = described.results.iter();
-        let here = results.filter(|result| &*result.log_dir == directory);
-        let topics = here.flat_map(|result| &result.topics);
+        let matching = results.filter(|result| &*result.log_dir == directory);
+        let topics = matching.flat_map(|result| &result.topics);
         topics.map(|topic| topic.partitions.len()).sum::<usize>()
     };
-    assert_eq!((of(FIRST), of(SECOND)), (0, 2));
+    assert_eq!(
+        (partition_count(FIRST_DIR), partition_count(SECOND_DIR)),
+        (0, 2)
+    );
     assert_eq!(
         request_second_directory(&mut cluster),
         [Some(ErrorCode::None); 2]
@@ -252,7 +252,7 @@ fn failed_directory_takes_only_its_own_replicas_offline() {
     for operation in [DiskOperation::Flush, DiskOperation::Write] {
         let (mut cluster, workload) = start_with_workload(2);
         let process = cluster.process(0);
-        let lost = partitions_in(&cluster, SECOND);
+        let lost = partitions_in(&cluster, SECOND_DIR);
         inject_disk_error(&cluster, operation, "/data2/events", 1);
         let is_down = |cluster: &mut Cluster| {
             partitions(cluster)
@@ -286,7 +286,7 @@ fn failed_directory_takes_only_its_own_replicas_offline() {
             observed
                 .acknowledged
                 .keys()
-                .filter(|place| place.0 == index)
+                .filter(|key| key.0 == index)
                 .count()
         };
         for index in 0..4 {
@@ -306,10 +306,13 @@ fn failed_directory_takes_only_its_own_replicas_offline() {
             .collect();
         assert_eq!(
             errors,
-            [(FIRST, 0), (SECOND, ErrorCode::KafkaStorageError.code())]
+            [
+                (FIRST_DIR, 0),
+                (SECOND_DIR, ErrorCode::KafkaStorageError.code())
+            ]
         );
         // All records are available after a restart with a healthy disk.
-        assert!(cluster.stop(0, LIMIT));
+        assert!(cluster.stop(0, TIMEOUT));
         cluster.start(0).expect("the node restarts");
         let served = |cluster: &mut Cluster| partitions(cluster).iter().all(|it| it.leader == 1);
         for _ in 0..200 {
@@ -326,7 +329,7 @@ fn failed_directory_takes_only_its_own_replicas_offline() {
 fn broker_exits_if_directory_failure_cannot_be_reported_in_time() {
     let setting = "log.dir.failure.timeout.ms=20000";
     for has_quorum in [true, false] {
-        let mut cluster = cluster_with(8, 3, setting);
+        let mut cluster = new_cluster_with(8, 3, setting);
         for member in 0..3 {
             cluster.start(member).expect("the node starts");
         }
@@ -335,9 +338,9 @@ fn broker_exits_if_directory_failure_cannot_be_reported_in_time() {
             configs: vec![("flush.messages".into(), "1".into())],
             ..WorkloadSettings::default()
         });
-        let written = cluster.simulation.run_until(LIMIT, |_| {
-            let places = workload.observed().acknowledged;
-            (0..6).all(|index| places.keys().any(|place| place.0 == index))
+        let written = cluster.simulation.run_until(TIMEOUT, |_| {
+            let acknowledged = workload.observed().acknowledged;
+            (0..6).all(|index| acknowledged.keys().any(|key| key.0 == index))
         });
         assert!(written, "{:?}", workload.observed().errors);
         let process = cluster.process(0);
@@ -365,7 +368,7 @@ fn node_exits_when_metadata_log_directory_fails() {
     assert!(
         cluster
             .simulation
-            .run_until(LIMIT, |simulation| simulation.exited(process).is_some())
+            .run_until(TIMEOUT, |simulation| simulation.exited(process).is_some())
     );
     let reason = cluster.simulation.exited(process).unwrap_or_default();
     assert!(
@@ -377,8 +380,8 @@ fn node_exits_when_metadata_log_directory_fails() {
 #[test]
 fn unopenable_directory_is_offline_until_disk_recovers() {
     let (mut cluster, workload) = start_with_workload(4);
-    let lost = partitions_in(&cluster, SECOND);
-    assert!(cluster.stop(0, LIMIT));
+    let lost = partitions_in(&cluster, SECOND_DIR);
+    assert!(cluster.stop(0, TIMEOUT));
     inject_disk_error(&cluster, DiskOperation::Open, "/data2/meta.properties", 1);
     cluster.start(0).expect("one directory is enough");
     cluster.simulation.run_for(Duration::from_secs(5));
@@ -387,11 +390,11 @@ fn unopenable_directory_is_offline_until_disk_recovers() {
     }
     // The offline replicas are not recreated in the other directory.
     assert!(
-        partitions_in(&cluster, FIRST)
+        partitions_in(&cluster, FIRST_DIR)
             .iter()
             .all(|index| !lost.contains(index))
     );
-    assert!(cluster.stop(0, LIMIT));
+    assert!(cluster.stop(0, TIMEOUT));
     cluster.start(0).expect("the node restarts");
     cluster.simulation.run_for(Duration::from_secs(5));
     read_back(&mut cluster, &workload);
@@ -399,11 +402,11 @@ fn unopenable_directory_is_offline_until_disk_recovers() {
 
 #[test]
 fn startup_without_usable_directory_reports_every_error() {
-    let mut cluster = cluster(5, 1);
+    let mut cluster = new_cluster(5, 1);
     inject_disk_error(&cluster, DiskOperation::Directory, "/data", 100);
     let error = cluster.start(0).expect_err("no directory is usable");
     assert!(error.contains("none of log.dirs can be used"), "{error}");
-    for directory in [FIRST, SECOND] {
+    for directory in [FIRST_DIR, SECOND_DIR] {
         let reason = format!("writing {directory}/meta.properties failed");
         assert!(error.contains(&reason), "{error}");
     }
@@ -413,12 +416,12 @@ fn startup_without_usable_directory_reports_every_error() {
 #[test]
 fn topic_recreated_while_disk_is_offline_keeps_new_records() {
     let (mut cluster, first) = start_with_workload(6);
-    let old = partitions_in(&cluster, SECOND);
+    let old = partitions_in(&cluster, SECOND_DIR);
     first.read_back();
     assert!(
         cluster
             .simulation
-            .run_until(LIMIT, |_| first.has_read_all())
+            .run_until(TIMEOUT, |_| first.has_read_all())
     );
     inject_disk_error(&cluster, DiskOperation::Write, "/data2/", 1);
     cluster.simulation.run_for(Duration::from_secs(1));
@@ -440,17 +443,20 @@ fn topic_recreated_while_disk_is_offline_keeps_new_records() {
     assert!(
         cluster
             .simulation
-            .run_until(LIMIT, |_| second.acknowledged() > 200)
+            .run_until(TIMEOUT, |_| second.acknowledged() > 200)
     );
-    assert_eq!(partitions_in(&cluster, FIRST), [0, 1, 2, 3]);
-    assert!(cluster.stop(0, LIMIT));
+    assert_eq!(partitions_in(&cluster, FIRST_DIR), [0, 1, 2, 3]);
+    assert!(cluster.stop(0, TIMEOUT));
     cluster.start(0).expect("the node restarts");
     cluster.simulation.run_for(Duration::from_secs(5));
     read_back(&mut cluster, &second);
-    assert_eq!(partitions_in(&cluster, FIRST), [0, 1, 2, 3]);
+    assert_eq!(partitions_in(&cluster, FIRST_DIR), [0, 1, 2, 3]);
     // The old topic's replicas are deleted, because the metadata shows that their topic ID was
     // removed.
-    assert_eq!((old.len(), partitions_in(&cluster, SECOND).len()), (2, 0));
+    assert_eq!(
+        (old.len(), partitions_in(&cluster, SECOND_DIR).len()),
+        (2, 0)
+    );
     let results = describe_log_dirs(&mut cluster).results;
     assert!(
         results[1]
@@ -473,9 +479,3 @@ fn machine_crash_after_failed_flush_loses_no_acked_record() {
         read_back(&mut cluster, &workload);
     }
 }
-// RENAME all more properties
-// RENAME all place key
-// RENAME all places acknowledged
-// RENAME all found states
-// RENAME all of partition_count
-// RENAME all here matching

@@ -6,7 +6,7 @@ use protocol::messages::elect_leaders::ElectLeadersRequest;
 use protocol::messages::update_features::{FeatureUpdateKey, UpdateFeaturesRequest};
 use types::BrokerId;
 
-use crate::one_partition::{Fixture, LIMIT, directory};
+use crate::one_partition::{Fixture, TIMEOUT, partition_dir};
 use crate::test_client::send_request;
 
 pub(crate) const KEYS: [&str; 5] = ["a", "b", "c", "d", "e"];
@@ -17,15 +17,15 @@ pub(crate) fn fixture_with_segments(replicas: &[i32], configs: &[(&str, &str)]) 
     for key in KEYS {
         fixture.put(key, Some("1"));
     }
-    fixture.run(10);
+    fixture.run_for_secs(10);
     fixture
 }
 
 /// Stops broker 1 last, so that it is the first choice as leader after a restart.
 pub(crate) fn stop_all(fixture: &mut Fixture) {
-    assert!(fixture.cluster.stop(2, LIMIT));
-    fixture.run(5);
-    assert!(fixture.cluster.stop(1, LIMIT));
+    assert!(fixture.cluster.stop(2, TIMEOUT));
+    fixture.run_for_secs(5);
+    assert!(fixture.cluster.stop(1, TIMEOUT));
     fixture.cluster.crash(0, Crash::Process);
 }
 
@@ -33,11 +33,11 @@ fn start_all(fixture: &mut Fixture) {
     for member in 0..3 {
         fixture.cluster.start(member).expect("the node starts");
     }
-    fixture.run(40);
+    fixture.run_for_secs(40);
 }
 
 pub(crate) fn remove_segment(fixture: &Fixture, member: usize, base: i64) {
-    let path = directory().join(format!("{base:020}.log"));
+    let path = partition_dir().join(format!("{base:020}.log"));
     let removed = fixture.disk(member).remove_file(&path);
     removed.expect("the segment exists");
 }
@@ -51,7 +51,7 @@ fn replica_that_lost_its_directory_does_not_lead_after_restart() {
         ];
         let mut fixture = fixture_with_segments(&[1, 2, 3], &configs);
         stop_all(&mut fixture);
-        fixture.disk(0).remove_dir_all(&directory()).unwrap();
+        fixture.disk(0).remove_dir_all(&partition_dir()).unwrap();
         start_all(&mut fixture);
         fixture.assert_replicas_serve(&KEYS);
     }
@@ -90,11 +90,10 @@ fn partition_is_available_if_all_replicas_lost_same_segment() {
 }
 
 /// Stops broker 3 and then broker 1, deletes the first segment of broker 1, and restarts broker 1.
-// RENAME lose_start_of_last_leader restart_leader_without_first_segment
-fn lose_start_of_last_leader(configs: &[(&str, &str)]) -> Fixture {
+fn restart_leader_without_first_segment(configs: &[(&str, &str)]) -> Fixture {
     let mut fixture = fixture_with_segments(&[1, 3], configs);
-    assert!(fixture.cluster.stop(2, LIMIT));
-    fixture.run(5);
+    assert!(fixture.cluster.stop(2, TIMEOUT));
+    fixture.run_for_secs(5);
     fixture.cluster.crash(0, Crash::Process);
     remove_segment(&fixture, 0, 0);
     fixture.start(0);
@@ -104,8 +103,8 @@ fn lose_start_of_last_leader(configs: &[(&str, &str)]) -> Fixture {
 #[test]
 fn broker_remembers_lost_segment_across_restart() {
     let configs = [("cleanup.policy", "delete"), ("min.insync.replicas", "2")];
-    let mut fixture = lose_start_of_last_leader(&configs);
-    assert!(fixture.cluster.stop(0, LIMIT));
+    let mut fixture = restart_leader_without_first_segment(&configs);
+    assert!(fixture.cluster.stop(0, TIMEOUT));
     fixture.cluster.start(0).unwrap();
     fixture.start(2);
     fixture.assert_replicas_serve(&KEYS);
@@ -113,7 +112,7 @@ fn broker_remembers_lost_segment_across_restart() {
 
 #[test]
 fn replica_with_lost_files_can_be_elected_uncleanly() {
-    let fixture = &mut lose_start_of_last_leader(&[
+    let fixture = &mut restart_leader_without_first_segment(&[
         ("cleanup.policy", "delete"),
         ("min.insync.replicas", "2"),
     ]);
@@ -124,7 +123,7 @@ fn replica_with_lost_files_can_be_elected_uncleanly() {
         timeout_ms: 5000,
     };
     send_request(&mut fixture.cluster, 0, 2, &request);
-    fixture.run(5);
+    fixture.run_for_secs(5);
     assert_eq!(fixture.partition().leader, BrokerId(1));
     fixture.start(2);
     fixture.assert_replicas_serve(&KEYS[1..]);
@@ -134,8 +133,8 @@ fn replica_with_lost_files_can_be_elected_uncleanly() {
 fn unclean_recovery_prefers_replica_with_intact_log() {
     let configs = [("cleanup.policy", "delete"), ("min.insync.replicas", "1")];
     let mut fixture = fixture_with_segments(&[1, 3], &configs);
-    assert!(fixture.cluster.stop(2, LIMIT));
-    fixture.run(5);
+    assert!(fixture.cluster.stop(2, TIMEOUT));
+    fixture.run_for_secs(5);
     fixture.cluster.crash(0, Crash::Process);
     remove_segment(&fixture, 0, 0);
     fixture.start(2);
@@ -161,8 +160,8 @@ fn last_isr_member_with_lost_files_leads_if_elr_is_disabled() {
         send_request(&mut fixture.cluster, 0, 1, &request).error_code,
         0
     );
-    assert!(fixture.cluster.stop(2, LIMIT));
-    fixture.run(5);
+    assert!(fixture.cluster.stop(2, TIMEOUT));
+    fixture.run_for_secs(5);
     fixture.cluster.crash(0, Crash::Process);
     remove_segment(&fixture, 0, 0);
     fixture.start(0);

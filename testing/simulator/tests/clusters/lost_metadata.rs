@@ -10,12 +10,9 @@ use environment::Disk;
 use environment_sim::{Crash, DiskCopy, SimDisk, SimulationSettings};
 use simulator::{Cluster, ClusterSettings, Workload, WorkloadSettings, checkers};
 
-// RENAME LIMIT TIMEOUT
-const LIMIT: Duration = Duration::from_secs(60);
-// RENAME DATA DATA_DIR
-const DATA: &str = "/data";
-// RENAME METADATA METADATA_DIR
-const METADATA: &str = "/data/__cluster_metadata-0";
+const TIMEOUT: Duration = Duration::from_secs(60);
+const DATA_DIR: &str = "/data";
+const METADATA_DIR: &str = "/data/__cluster_metadata-0";
 const TOPIC: &str = "events";
 
 struct Fixture {
@@ -38,14 +35,14 @@ impl Fixture {
         for member in 0..nodes {
             cluster.start(member).expect("the node starts");
         }
-        let own = |(key, value): &(&str, &str)| ((*key).to_owned(), (*value).to_owned());
-        let min = if nodes == 1 { "1" } else { "2" };
-        let configs = [("flush.messages", "1"), ("min.insync.replicas", min)];
+        let to_owned = |(key, value): &(&str, &str)| ((*key).to_owned(), (*value).to_owned());
+        let min_isr = if nodes == 1 { "1" } else { "2" };
+        let configs = [("flush.messages", "1"), ("min.insync.replicas", min_isr)];
         let workload = cluster.start_workload(WorkloadSettings {
             topic: TOPIC.into(),
             partitions: 2,
             replication_factor: i16::try_from(nodes).expect("a small number"),
-            configs: configs.iter().map(own).collect(),
+            configs: configs.iter().map(to_owned).collect(),
             ..WorkloadSettings::default()
         });
         let mut fixture = Self {
@@ -62,10 +59,10 @@ impl Fixture {
     }
 
     fn wait_for_acks(&mut self, records: usize) {
-        let wanted = self.workload.acknowledged() + records;
+        let target = self.workload.acknowledged() + records;
         let workload = self.workload.clone();
         let simulation = &mut self.cluster.simulation;
-        let has_progressed = simulation.run_until(LIMIT, |_| workload.acknowledged() >= wanted);
+        let has_progressed = simulation.run_until(TIMEOUT, |_| workload.acknowledged() >= target);
         assert!(
             has_progressed,
             "stuck: {:?}",
@@ -76,7 +73,7 @@ impl Fixture {
     /// Returns the topic's segment files on a node, including those in stray directories.
     fn segments(&self, member: usize) -> BTreeMap<String, Vec<u8>> {
         let disk = self.disk(member);
-        let all = disk.files_below(Path::new(DATA)).into_iter();
+        let all = disk.files_below(Path::new(DATA_DIR)).into_iter();
         let logs = all.filter(|path| path.contains(TOPIC) && path.ends_with(".log"));
         logs.map(|path| {
             let content = disk.read(Path::new(&path)).expect("it exists");
@@ -86,15 +83,16 @@ impl Fixture {
     }
 
     fn snapshots(&self, member: usize) -> Vec<String> {
-        let mut files = self.disk(member).files_below(Path::new(METADATA));
+        let mut files = self.disk(member).files_below(Path::new(METADATA_DIR));
         files.retain(|path| path.ends_with(".checkpoint"));
         files
     }
 
     fn lose_metadata(&self, member: usize) {
         let disk = self.disk(member);
-        disk.remove_dir_all(Path::new(METADATA)).expect("it exists");
-        disk.sync_dir(Path::new(DATA)).expect("flushed");
+        disk.remove_dir_all(Path::new(METADATA_DIR))
+            .expect("it exists");
+        disk.sync_dir(Path::new(DATA_DIR)).expect("flushed");
     }
 
     fn restore(&mut self, member: usize, copy: &DiskCopy) {
@@ -108,7 +106,7 @@ impl Fixture {
         self.workload.read_back();
         let workload = self.workload.clone();
         let simulation = &mut self.cluster.simulation;
-        let read = simulation.run_until(LIMIT * 2, |_| workload.has_read_all());
+        let read = simulation.run_until(TIMEOUT * 2, |_| workload.has_read_all());
         let observed = workload.observed();
         assert!(
             read,
@@ -124,13 +122,13 @@ fn single_node_without_metadata_log_fails_to_start() {
     for seed in 0..4 {
         let mut fixture = Fixture::start(seed, 1, "");
         match seed % 2 {
-            0 => assert!(fixture.cluster.stop(0, LIMIT)),
+            0 => assert!(fixture.cluster.stop(0, TIMEOUT)),
             _ => fixture.cluster.crash(0, Crash::Process),
         }
         let (copy, before) = (fixture.disk(0).copy(), fixture.segments(0));
         fixture.lose_metadata(0);
         let error = fixture.cluster.start(0).expect_err("startup fails");
-        for word in [METADATA, TOPIC, "Restore"] {
+        for word in [METADATA_DIR, TOPIC, "Restore"] {
             assert!(error.contains(word), "{error}");
         }
         assert_eq!(fixture.segments(0), before, "seed {seed}");
@@ -142,12 +140,15 @@ fn single_node_without_metadata_log_fails_to_start() {
 #[test]
 fn directory_with_partitions_but_no_meta_properties_is_rejected() {
     let mut fixture = Fixture::start(1, 3, "");
-    assert!(fixture.cluster.stop(1, LIMIT));
-    let (path, before) = (Path::new(DATA).join("meta.properties"), fixture.segments(1));
+    assert!(fixture.cluster.stop(1, TIMEOUT));
+    let (path, before) = (
+        Path::new(DATA_DIR).join("meta.properties"),
+        fixture.segments(1),
+    );
     let content = fixture.disk(1).read(&path).expect("it exists");
     fixture.disk(1).remove_file(&path).expect("removed");
     let error = fixture.cluster.start(1).expect_err("startup fails");
-    for word in [DATA, "meta.properties", "restore"] {
+    for word in [DATA_DIR, "meta.properties", "restore"] {
         assert!(error.contains(word), "{error}");
     }
     assert_eq!(fixture.segments(1), before);
@@ -167,11 +168,8 @@ fn voter_refetches_lost_metadata_but_no_new_cluster_is_bootstrapped() {
         fixture.cluster.start(member).expect("the node restarts");
         fixture.wait_for_acks(100);
         fixture.cluster.simulation.run_for(Duration::from_secs(5));
-        let filled = fixture.disk(member).files_below(Path::new(METADATA));
-        assert!(
-            filled.iter().any(|path| path.ends_with(".log")),
-            "{filled:?}"
-        );
+        let files = fixture.disk(member).files_below(Path::new(METADATA_DIR));
+        assert!(files.iter().any(|path| path.ends_with(".log")), "{files:?}");
 
         let mut before = Vec::new();
         for member in 0..fixture.nodes {
@@ -201,7 +199,7 @@ fn corrupt_metadata_log_is_detected_and_replaced_by_snapshot() {
     for (seed, nodes) in [(0, 1), (1, 1), (2, 3), (3, 3), (4, 3)] {
         let mut fixture = Fixture::start(seed, nodes, "highwater.scrub.interval.ms=4000\n");
         let member = usize::try_from(seed).expect("a small number") % nodes;
-        let path = Path::new(METADATA).join("00000000000000000000.log");
+        let path = Path::new(METADATA_DIR).join("00000000000000000000.log");
         let length = fixture.disk(member).read(&path).expect("it exists").len();
         let at = fixture.cluster.simulation.random().below(length as u64 / 2);
         fixture
@@ -225,7 +223,3 @@ fn corrupt_metadata_log_is_detected_and_replaced_by_snapshot() {
         fixture.verify();
     }
 }
-// RENAME all own to_owned
-// RENAME all wanted target
-// RENAME all min min_isr
-// RENAME all filled files

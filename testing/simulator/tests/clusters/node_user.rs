@@ -14,13 +14,11 @@ use crate::test_client::send_request;
 use crate::workload_fixture::{NODES, WorkloadFixture};
 
 /// Clients use the plaintext listener. Nodes authenticate on the controller listener.
-// RENAME SECURED SASL_PROPERTIES
-const SECURED: &str = "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:SASL_PLAINTEXT\n\
+const SASL_PROPERTIES: &str = "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:SASL_PLAINTEXT\n\
                        sasl.enabled.mechanisms=SCRAM-SHA-256\n\
                        sasl.mechanism.controller.protocol=SCRAM-SHA-256\n";
 
-// RENAME login jaas_config
-fn login(listener: &str, user: &str, password: &str) -> String {
+fn jaas_config(listener: &str, user: &str, password: &str) -> String {
     format!(
         "listener.name.{listener}.scram-sha-256.sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule \
          required username=\"{user}\" password=\"{password}\";\n"
@@ -29,7 +27,10 @@ fn login(listener: &str, user: &str, password: &str) -> String {
 
 /// Starts a cluster whose nodes authenticate as the user `node` on the controller listener.
 fn start() -> WorkloadFixture {
-    let properties = format!("{SECURED}{}", login("controller", "node", "old"));
+    let properties = format!(
+        "{SASL_PROPERTIES}{}",
+        jaas_config("controller", "node", "old")
+    );
     let mut fixture = WorkloadFixture::start(1, NetworkSettings::default(), &properties, &[]);
     fixture.wait_for_acks(100, "at the start");
     fixture
@@ -43,8 +44,10 @@ fn restart(fixture: &mut WorkloadFixture, member: usize, settings: &str) {
     fixture.cluster.simulation.run_for(Duration::from_secs(3));
 }
 
-// RENAME alter alter_credentials
-fn alter(fixture: &mut WorkloadFixture, request: &AlterUserScramCredentialsRequest) -> Vec<i16> {
+fn alter_credentials(
+    fixture: &mut WorkloadFixture,
+    request: &AlterUserScramCredentialsRequest,
+) -> Vec<i16> {
     let results = send_request(&mut fixture.cluster, 0, 0, request).results;
     results.iter().map(|result| result.error_code).collect()
 }
@@ -75,56 +78,90 @@ fn deletion(user: &str) -> AlterUserScramCredentialsRequest {
     }
 }
 
-// RENAME rejected policy_violation_code
-fn rejected() -> i16 {
+fn policy_violation_code() -> i16 {
     ErrorCode::PolicyViolation.code()
 }
 
 #[test]
 fn node_user_can_be_deleted_only_after_rolling_rotation() {
     let mut fixture = start();
-    assert_eq!(alter(&mut fixture, &upsertion("node", "old")), [0]);
-    assert_eq!(alter(&mut fixture, &upsertion("node2", "new")), [0]);
-    assert_eq!(alter(&mut fixture, &deletion("node")), [rejected()]);
+    assert_eq!(
+        alter_credentials(&mut fixture, &upsertion("node", "old")),
+        [0]
+    );
+    assert_eq!(
+        alter_credentials(&mut fixture, &upsertion("node2", "new")),
+        [0]
+    );
+    assert_eq!(
+        alter_credentials(&mut fixture, &deletion("node")),
+        [policy_violation_code()]
+    );
     for member in 0..NODES {
-        restart(&mut fixture, member, &login("controller", "node2", "new"));
+        restart(
+            &mut fixture,
+            member,
+            &jaas_config("controller", "node2", "new"),
+        );
         fixture.wait_for_acks(100, "during the rotation");
         if member == 0 {
             // The forwarding broker no longer authenticates as this user, but the active controller
             // still does.
             assert_ne!(fixture.active_controller(), Some(0));
-            assert_eq!(alter(&mut fixture, &deletion("node")), [rejected()]);
+            assert_eq!(
+                alter_credentials(&mut fixture, &deletion("node")),
+                [policy_violation_code()]
+            );
         }
     }
-    assert_eq!(alter(&mut fixture, &deletion("node")), [0]);
+    assert_eq!(alter_credentials(&mut fixture, &deletion("node")), [0]);
     fixture.finish_without_violations();
 }
 
 #[test]
 fn broker_rejects_deletion_of_its_own_user() {
     let mut fixture = start();
-    assert_eq!(alter(&mut fixture, &upsertion("node", "old")), [0]);
-    assert_eq!(alter(&mut fixture, &upsertion("first", "own")), [0]);
-    restart(&mut fixture, 0, &login("controller", "first", "own"));
+    assert_eq!(
+        alter_credentials(&mut fixture, &upsertion("node", "old")),
+        [0]
+    );
+    assert_eq!(
+        alter_credentials(&mut fixture, &upsertion("first", "own")),
+        [0]
+    );
+    restart(&mut fixture, 0, &jaas_config("controller", "first", "own"));
     assert_ne!(fixture.active_controller(), Some(0));
     let request = AlterUserScramCredentialsRequest {
         deletions: deletion("first").deletions,
         ..upsertion("alice", "secret")
     };
-    assert_eq!(alter(&mut fixture, &request), [rejected(), rejected()]);
+    assert_eq!(
+        alter_credentials(&mut fixture, &request),
+        [policy_violation_code(), policy_violation_code()]
+    );
     let unknown = ErrorCode::ResourceNotFound.code();
-    assert_eq!(alter(&mut fixture, &deletion("alice")), [unknown]);
+    assert_eq!(
+        alter_credentials(&mut fixture, &deletion("alice")),
+        [unknown]
+    );
 }
 
 #[test]
 fn configuring_new_user_recovers_from_lost_password() {
     let mut fixture = start();
-    assert_eq!(alter(&mut fixture, &upsertion("node", "forgotten")), [0]);
+    assert_eq!(
+        alter_credentials(&mut fixture, &upsertion("node", "forgotten")),
+        [0]
+    );
     for member in 0..NODES {
-        restart(&mut fixture, member, &login("controller", "node2", "new"));
+        restart(
+            &mut fixture,
+            member,
+            &jaas_config("controller", "node2", "new"),
+        );
     }
     fixture.wait_for_acks(100, "with the new user");
-    assert_eq!(alter(&mut fixture, &deletion("node")), [0]);
+    assert_eq!(alter_credentials(&mut fixture, &deletion("node")), [0]);
     fixture.finish_without_violations();
 }
 
@@ -132,13 +169,16 @@ fn configuring_new_user_recovers_from_lost_password() {
 /// afterwards.
 fn start_with_snapshot_of(users: &[(&str, &str)]) -> WorkloadFixture {
     const INTERVAL: &str = "metadata.log.max.record.bytes.between.snapshots";
-    let node = login("controller", "node", "old");
-    let properties = format!("{SECURED}{node}{INTERVAL}=1000\n");
+    let node = jaas_config("controller", "node", "old");
+    let properties = format!("{SASL_PROPERTIES}{node}{INTERVAL}=1000\n");
     let mut fixture = WorkloadFixture::start(1, NetworkSettings::default(), &properties, &[]);
     fixture.wait_for_acks(100, "at the start");
     let padding = [("padding", "secret"); 20];
     for (user, password) in users.iter().chain(&padding) {
-        assert_eq!(alter(&mut fixture, &upsertion(user, password)), [0]);
+        assert_eq!(
+            alter_credentials(&mut fixture, &upsertion(user, password)),
+            [0]
+        );
     }
     fixture.cluster.simulation.run_for(Duration::from_secs(3));
     for member in 0..NODES {
@@ -155,7 +195,7 @@ fn restart_all(fixture: &mut WorkloadFixture, logins: [(&str, &str); NODES]) {
             .crash(member, environment_sim::Crash::Process);
     }
     for (member, (user, password)) in logins.into_iter().enumerate() {
-        let settings = login("controller", user, password);
+        let settings = jaas_config("controller", user, password);
         fixture.cluster.configure(member, &settings);
         fixture.restart(member);
     }
@@ -165,18 +205,24 @@ fn restart_all(fixture: &mut WorkloadFixture, logins: [(&str, &str); NODES]) {
 #[test]
 fn quorum_forms_although_snapshot_has_old_password() {
     let mut fixture = start_with_snapshot_of(&[("node", "old")]);
-    assert_eq!(alter(&mut fixture, &upsertion("node", "new")), [0]);
+    assert_eq!(
+        alter_credentials(&mut fixture, &upsertion("node", "new")),
+        [0]
+    );
     restart_all(&mut fixture, [("node", "new"); NODES]);
 }
 
 #[test]
 fn quorum_forms_with_per_node_users_in_snapshot() {
-    let own = [("first", "1"), ("second", "2"), ("third", "3")];
-    let mut fixture = start_with_snapshot_of(&[own[0], own[1], own[2], ("node", "old")]);
-    restart_all(&mut fixture, own);
+    let users = [("first", "1"), ("second", "2"), ("third", "3")];
+    let mut fixture = start_with_snapshot_of(&[users[0], users[1], users[2], ("node", "old")]);
+    restart_all(&mut fixture, users);
     for member in 0..NODES {
         restart(&mut fixture, member, "");
-        assert_eq!(alter(&mut fixture, &upsertion("alice", "secret")), [0]);
+        assert_eq!(
+            alter_credentials(&mut fixture, &upsertion("alice", "secret")),
+            [0]
+        );
     }
     fixture.cluster.simulation.run_for(Duration::from_secs(3));
     let controller = |member| fixture.cluster.controller(member).expect("running");
@@ -195,12 +241,17 @@ fn quorum_forms_with_per_node_users_in_snapshot() {
 #[test]
 fn quorum_survives_mistyped_node_password() {
     let mut fixture = start();
-    assert_eq!(alter(&mut fixture, &upsertion("node", "mistyped")), [0]);
+    assert_eq!(
+        alter_credentials(&mut fixture, &upsertion("node", "mistyped")),
+        [0]
+    );
     for member in 0..NODES {
         restart(&mut fixture, member, "");
     }
     fixture.wait_for_acks(100, "with the mistyped password");
-    assert_eq!(alter(&mut fixture, &upsertion("node", "old")), [0]);
+    assert_eq!(
+        alter_credentials(&mut fixture, &upsertion("node", "old")),
+        [0]
+    );
     fixture.finish_without_violations();
 }
-// RENAME all own users

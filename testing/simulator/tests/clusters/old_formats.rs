@@ -13,8 +13,7 @@ use protocol::messages::metadata::MetadataRequest;
 use simulator::{Cluster, ClusterSettings};
 
 const TOPIC: &str = "old";
-// RENAME LIMIT TIMEOUT
-const LIMIT: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// A message of format 0 at offset 0, and one of format 1 at offset 1.
 const MESSAGES: &[&[u8]] = &[
@@ -24,11 +23,11 @@ const MESSAGES: &[&[u8]] = &[
 
 /// Returns the ISR of the partition.
 fn isr(cluster: &mut Cluster) -> Vec<i32> {
-    let everything = MetadataRequest {
+    let request = MetadataRequest {
         topics: None,
         ..MetadataRequest::default()
     };
-    let metadata = send_request(cluster, 0, 12, &everything);
+    let metadata = send_request(cluster, 0, 12, &request);
     let mut topics = metadata.topics.into_iter();
     let topic = topics.find(|topic| topic.name.as_deref() == Some(TOPIC));
     let partition = topic.and_then(|topic| topic.partitions.into_iter().next());
@@ -74,7 +73,7 @@ fn new_replica_copies_legacy_messages_byte_for_byte() {
     };
     let response = send_request(&mut cluster, 0, 0, &request);
     assert_eq!(response.responses[0].partitions[0].error_code, 0);
-    let deadline = cluster.simulation.now() + LIMIT;
+    let deadline = cluster.simulation.now() + TIMEOUT;
     while isr(&mut cluster).len() < 2 {
         let now = cluster.simulation.now();
         assert!(now < deadline, "the new replica did not join the ISR");
@@ -86,4 +85,3 @@ fn new_replica_copies_legacy_messages_byte_for_byte() {
         assert_eq!(log, MESSAGES.concat(), "node {member}");
     }
 }
-// RENAME all everything request

@@ -11,8 +11,7 @@ use environment::Disk;
 use environment_sim::{Crash, DiskFault, DiskOperation, NetworkSettings, SimulationSettings};
 use simulator::{Cluster, ClusterSettings, WorkloadSettings, WorkloadSummary, checkers};
 
-// RENAME FLUSHED FLUSH_EVERY_RECORD
-const FLUSHED: &[(&str, &str)] = &[("flush.messages", "1")];
+const FLUSH_EVERY_RECORD: &[(&str, &str)] = &[("flush.messages", "1")];
 const SMALL_SEGMENTS: &[(&str, &str)] = &[("flush.messages", "1"), ("segment.bytes", "1048576")];
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -21,25 +20,21 @@ enum Termination {
     CleanShutdown,
 }
 
-// RENAME PROCESS PROCESS_CRASH
-const PROCESS: &[Termination] = &[Termination::Crash(Crash::Process)];
-// RENAME MACHINE MACHINE_CRASH
-const MACHINE: &[Termination] = &[Termination::Crash(Crash::Machine)];
-// RENAME ANY ANY_TERMINATION
-const ANY: &[Termination] = &[
+const PROCESS_CRASH: &[Termination] = &[Termination::Crash(Crash::Process)];
+const MACHINE_CRASH: &[Termination] = &[Termination::Crash(Crash::Machine)];
+const ANY_TERMINATION: &[Termination] = &[
     Termination::Crash(Crash::Process),
     Termination::Crash(Crash::Machine),
     Termination::CleanShutdown,
 ];
 
-// RENAME History RunResult
-struct History {
+struct RunResult {
     observed: WorkloadSummary,
     lines: Vec<String>,
     digest: u64,
 }
 
-fn seeds(few: u64) -> Range<u64> {
+fn seeds(default_count: u64) -> Range<u64> {
     let number = |name| {
         std::env::var(name)
             .ok()
@@ -47,12 +42,12 @@ fn seeds(few: u64) -> Range<u64> {
     };
     match (number("SEED"), number("SEEDS")) {
         (Some(one), _) => one..one + 1,
-        (None, count) => 0..count.unwrap_or(few),
+        (None, count) => 0..count.unwrap_or(default_count),
     }
 }
 
 /// Runs a workload through three restarts of the node, and reads all records back.
-fn run_history(seed: u64, ends: &[Termination], configs: &[(&str, &str)]) -> History {
+fn run_history(seed: u64, terminations: &[Termination], configs: &[(&str, &str)]) -> RunResult {
     let network = NetworkSettings {
         slow_per_million: 5_000,
         break_per_million: 2_000,
@@ -71,9 +66,13 @@ fn run_history(seed: u64, ends: &[Termination], configs: &[(&str, &str)]) -> His
         simulation,
     });
     cluster.start(0).expect("the node starts");
-    let own = |(key, value): &(&str, &str)| ((*key).to_owned(), (*value).to_owned());
-    let configs = configs.iter().map(own).collect();
-    let padding_bytes_max = if ends == ANY { 60_000 } else { 2000 };
+    let to_owned = |(key, value): &(&str, &str)| ((*key).to_owned(), (*value).to_owned());
+    let configs = configs.iter().map(to_owned).collect();
+    let padding_bytes_max = if terminations == ANY_TERMINATION {
+        60_000
+    } else {
+        2000
+    };
     let settings = WorkloadSettings {
         configs,
         padding_bytes_max,
@@ -81,11 +80,11 @@ fn run_history(seed: u64, ends: &[Termination], configs: &[(&str, &str)]) -> His
     };
     let workload = cluster.start_workload(settings);
     for round in 0..3 {
-        let wanted = workload.acknowledged() + 100;
+        let target = workload.acknowledged() + 100;
         let limit = Duration::from_secs(30);
         let has_progressed = cluster
             .simulation
-            .run_until(limit, |_| workload.acknowledged() >= wanted);
+            .run_until(limit, |_| workload.acknowledged() >= target);
         let exited = cluster.simulation.exited(cluster.process(0));
         let errors = workload.observed().errors;
         assert!(
@@ -93,10 +92,11 @@ fn run_history(seed: u64, ends: &[Termination], configs: &[(&str, &str)]) -> His
             "seed {seed}, round {round}: stuck, {errors:?}, exited {exited:?}"
         );
         let random = cluster.simulation.random();
-        let more = random.between(Duration::ZERO, Duration::from_millis(50));
-        let end = ends[usize::try_from(random.below(ends.len() as u64)).expect("a small number")];
-        cluster.simulation.run_for(more);
-        match end {
+        let extra_time = random.between(Duration::ZERO, Duration::from_millis(50));
+        let termination = terminations
+            [usize::try_from(random.below(terminations.len() as u64)).expect("a small number")];
+        cluster.simulation.run_for(extra_time);
+        match termination {
             Termination::Crash(crash) => cluster.crash(0, crash),
             Termination::CleanShutdown => {
                 let stopped = cluster.stop(0, Duration::from_secs(30));
@@ -122,7 +122,7 @@ fn run_history(seed: u64, ends: &[Termination], configs: &[(&str, &str)]) -> His
     );
     let trace = cluster.simulation.trace();
     let (lines, digest) = (trace.lines().to_vec(), trace.digest());
-    History {
+    RunResult {
         observed: workload.observed(),
         lines,
         digest,
@@ -132,7 +132,7 @@ fn run_history(seed: u64, ends: &[Termination], configs: &[(&str, &str)]) -> His
 #[test]
 fn flushed_acked_records_survive_machine_crash() {
     for seed in seeds(20) {
-        let history = run_history(seed, MACHINE, FLUSHED);
+        let history = run_history(seed, MACHINE_CRASH, FLUSH_EVERY_RECORD);
         assert_eq!(
             checkers::check_workload(&history.observed),
             [""; 0],
@@ -144,7 +144,7 @@ fn flushed_acked_records_survive_machine_crash() {
 #[test]
 fn process_crash_loses_no_records() {
     for seed in seeds(20) {
-        let history = run_history(seed, PROCESS, &[]);
+        let history = run_history(seed, PROCESS_CRASH, &[]);
         assert_eq!(
             checkers::check_workload(&history.observed),
             [""; 0],
@@ -156,7 +156,7 @@ fn process_crash_loses_no_records() {
 #[test]
 fn mixed_crashes_and_shutdowns_lose_no_records_with_small_segments() {
     for seed in seeds(20) {
-        let history = run_history(seed, ANY, SMALL_SEGMENTS);
+        let history = run_history(seed, ANY_TERMINATION, SMALL_SEGMENTS);
         assert_eq!(
             checkers::check_workload(&history.observed),
             [""; 0],
@@ -169,7 +169,7 @@ fn mixed_crashes_and_shutdowns_lose_no_records_with_small_segments() {
 fn unflushed_acked_records_can_be_lost_in_machine_crash() {
     // Shows that the simulation can detect the loss that the other tests rule out.
     let lost = (0..10).any(|seed| {
-        let observed = run_history(seed, MACHINE, &[]).observed;
+        let observed = run_history(seed, MACHINE_CRASH, &[]).observed;
         !checkers::acknowledged_never_lost(&observed).is_empty()
     });
     assert!(lost);
@@ -179,8 +179,8 @@ fn unflushed_acked_records_can_be_lost_in_machine_crash() {
 fn same_seed_produces_same_trace() {
     for seed in seeds(2) {
         let (first, second) = (
-            run_history(seed, ANY, FLUSHED),
-            run_history(seed, ANY, FLUSHED),
+            run_history(seed, ANY_TERMINATION, FLUSH_EVERY_RECORD),
+            run_history(seed, ANY_TERMINATION, FLUSH_EVERY_RECORD),
         );
         for (line, (one, other)) in first.lines.iter().zip(&second.lines).enumerate() {
             assert_eq!(one, other, "line {line}");
@@ -207,8 +207,8 @@ fn start_with_workload(
         simulation,
     });
     cluster.start(0).expect("the node starts");
-    let own = |(key, value): &(&str, &str)| ((*key).to_owned(), (*value).to_owned());
-    let configs = configs.iter().map(own).collect();
+    let to_owned = |(key, value): &(&str, &str)| ((*key).to_owned(), (*value).to_owned());
+    let configs = configs.iter().map(to_owned).collect();
     let settings = WorkloadSettings {
         configs,
         ..WorkloadSettings::default()
@@ -243,7 +243,7 @@ fn read_back(cluster: &mut Cluster, workload: &simulator::Workload, seed: u64) {
 #[test]
 fn failed_flush_stops_node_without_acknowledging() {
     for seed in seeds(10) {
-        let (mut cluster, workload) = start_with_workload(seed, FLUSHED);
+        let (mut cluster, workload) = start_with_workload(seed, FLUSH_EVERY_RECORD);
         let process = cluster.process(0);
         cluster.simulation.disk(process).inject(DiskFault {
             operation: DiskOperation::Flush,
@@ -293,12 +293,12 @@ fn full_disk_rejects_writes_and_keeps_node_running() {
             "seed {seed}: {errors:?}"
         );
         disk.set_capacity(usage.total);
-        let wanted = workload.acknowledged() + 50;
+        let target = workload.acknowledged() + 50;
         let limit = Duration::from_secs(10);
         assert!(
             cluster
                 .simulation
-                .run_until(limit, |_| workload.acknowledged() >= wanted),
+                .run_until(limit, |_| workload.acknowledged() >= target),
             "seed {seed}"
         );
         cluster.crash(0, Crash::Process);
@@ -308,9 +308,3 @@ fn full_disk_rejects_writes_and_keeps_node_running() {
         read_back(&mut cluster, &workload, seed);
     }
 }
-// RENAME all few default_count
-// RENAME all ends terminations
-// RENAME all own to_owned
-// RENAME all wanted target
-// RENAME all more extra_time
-// RENAME all end termination

@@ -28,12 +28,11 @@ use simulator::{Cluster, ClusterSettings};
 use types::{BrokerId, Offset, PartitionIndex, Timestamp};
 
 use crate::test_client::send_request;
-use crate::workload_fixture::member;
+use crate::workload_fixture::member_index;
 
 const TOPIC: &str = "users";
 const WALL_START_MS: i64 = 1_767_225_600_000;
-// RENAME LIMIT TIMEOUT
-pub(crate) const LIMIT: Duration = Duration::from_secs(60);
+pub(crate) const TIMEOUT: Duration = Duration::from_secs(60);
 pub(crate) const FOLLOWER: usize = 2;
 const PROPERTIES: &str = "log.cleaner.backoff.ms=100\nlog.initial.task.delay.ms=100\n";
 const EAGER_COMPACTION: [(&str, &str); 4] = [
@@ -49,13 +48,12 @@ pub(crate) struct Fixture {
     pub(crate) cluster: Cluster,
 }
 
-// RENAME directory partition_dir
-pub(crate) fn directory() -> PathBuf {
+pub(crate) fn partition_dir() -> PathBuf {
     Path::new("/data").join(format!("{TOPIC}-0"))
 }
 
 pub(crate) fn incomplete_copy_marker() -> PathBuf {
-    directory().join("incomplete-copy")
+    partition_dir().join("incomplete-copy")
 }
 
 impl Fixture {
@@ -110,8 +108,7 @@ impl Fixture {
         Self { cluster }
     }
 
-    // RENAME run run_for_secs
-    pub(crate) fn run(&mut self, seconds: u64) {
+    pub(crate) fn run_for_secs(&mut self, seconds: u64) {
         let duration = Duration::from_secs(seconds);
         self.cluster.simulation.run_for(duration);
     }
@@ -126,8 +123,7 @@ impl Fixture {
 
     /// Returns whether the controller considers the replica's directory offline, which makes the
     /// replica unelectable.
-    // RENAME is_blocked is_unelectable
-    pub(crate) fn is_blocked(&self, member: usize) -> bool {
+    pub(crate) fn is_unelectable(&self, member: usize) -> bool {
         let (image, id) = (self.image(), BrokerId(member as i32 + 1));
         let directory = self.partition().directory(id).expect("a replica");
         !image
@@ -136,8 +132,7 @@ impl Fixture {
             .has_online_directory(directory)
     }
 
-    // RENAME set_policy set_cleanup_policy
-    pub(crate) fn set_policy(&mut self, policy: &str) {
+    pub(crate) fn set_cleanup_policy(&mut self, policy: &str) {
         let request = IncrementalAlterConfigsRequest {
             resources: vec![AlterConfigsResource {
                 resource_type: 2,
@@ -152,7 +147,7 @@ impl Fixture {
         };
         let response = send_request(&mut self.cluster, 0, 1, &request);
         assert_eq!(response.responses[0].error_code, 0);
-        self.run(1);
+        self.run_for_secs(1);
     }
 
     pub(crate) fn delete_records(&mut self, offset: i64) {
@@ -166,7 +161,7 @@ impl Fixture {
             }],
             timeout_ms: 5000,
         };
-        let leader = member(self.partition().leader);
+        let leader = member_index(self.partition().leader);
         let response = send_request(&mut self.cluster, leader, 2, &request);
         assert_eq!(response.topics[0].partitions[0].error_code, 0);
     }
@@ -189,14 +184,13 @@ impl Fixture {
 
     /// Restarts the follower without its first segment, and runs until it has cleared its log to
     /// rebuild it.
-    // RENAME begin_copy start_follower_rebuild
-    pub(crate) fn begin_copy(&mut self) {
+    pub(crate) fn start_follower_rebuild(&mut self) {
         self.put("first", Some("1"));
-        self.churn();
+        self.write_filler_records();
         self.lose_first_segment(FOLLOWER);
         self.cluster.start(FOLLOWER).expect("the node starts");
         let (disk, simulation) = (self.disk(FOLLOWER), &mut self.cluster.simulation);
-        assert!(simulation.run_until(LIMIT, |_| disk.exists(&incomplete_copy_marker())));
+        assert!(simulation.run_until(TIMEOUT, |_| disk.exists(&incomplete_copy_marker())));
     }
 
     pub(crate) fn partition(&self) -> PartitionRegistration {
@@ -234,14 +228,13 @@ impl Fixture {
             }],
             ..ProduceRequest::default()
         };
-        let leader = member(self.partition().leader);
+        let leader = member_index(self.partition().leader);
         let response = send_request(&mut self.cluster, leader, 9, &request);
         self.cluster.simulation.run_for(Duration::from_millis(300));
         response.responses[0].partition_responses[0].error_code
     }
 
-    // RENAME churn write_filler_records
-    pub(crate) fn churn(&mut self) {
+    pub(crate) fn write_filler_records(&mut self) {
         for number in 0..10 {
             self.put("busy", Some(&number.to_string()));
         }
@@ -255,10 +248,10 @@ impl Fixture {
     pub(crate) fn files(&self, member: usize) -> BTreeMap<PathBuf, Vec<u8>> {
         let disk = self.disk(member);
         let entries = disk
-            .list(&directory())
+            .list(&partition_dir())
             .expect("the directory exists")
             .into_iter();
-        let paths = entries.map(|entry| directory().join(entry.name));
+        let paths = entries.map(|entry| partition_dir().join(entry.name));
         paths
             .map(|path| (path.clone(), disk.read(&path).expect("a readable file")))
             .collect()
@@ -275,8 +268,7 @@ impl Fixture {
     }
 
     /// Returns the latest stored value of each key, including tombstones.
-    // RENAME stored stored_values
-    pub(crate) fn stored(&self, member: usize) -> KeyValues {
+    pub(crate) fn stored_values(&self, member: usize) -> KeyValues {
         let mut table = KeyValues::new();
         let files = self.files(member).into_iter();
         for (_, content) in files.filter(|(path, _)| path.extension().unwrap_or_default() == "log")
@@ -294,7 +286,7 @@ impl Fixture {
     }
 
     pub(crate) fn live_keys(&self, member: usize) -> Vec<Bytes> {
-        let stored = self.stored(member).into_iter();
+        let stored = self.stored_values(member).into_iter();
         stored
             .filter_map(|(key, value)| value.map(|_| key))
             .collect()
@@ -302,12 +294,12 @@ impl Fixture {
 
     pub(crate) fn kill(&mut self, member: usize) {
         self.cluster.crash(member, Crash::Process);
-        self.run(15);
+        self.run_for_secs(15);
     }
 
     pub(crate) fn start(&mut self, member: usize) {
         self.cluster.start(member).expect("the node starts");
-        self.run(20);
+        self.run_for_secs(20);
     }
 
     pub(crate) fn restart_with(&mut self, member: usize, properties: &str) {
@@ -317,7 +309,7 @@ impl Fixture {
     }
 
     pub(crate) fn corrupt_segment(&self, member: usize, base: i64) {
-        let path = directory().join(format!("{base:020}.log"));
+        let path = partition_dir().join(format!("{base:020}.log"));
         let mut content = self.disk(member).read(&path).expect("the segment exists");
         *content.last_mut().expect("the segment has records") ^= 1;
         self.write_file(member, &path, &content);
@@ -327,8 +319,8 @@ impl Fixture {
         let partition = self.partition();
         let replicas = &partition.replicas;
         assert_eq!(partition.in_sync.len(), replicas.len(), "{partition:?}");
-        for member in replicas.iter().copied().map(member) {
-            assert!(!self.is_blocked(member), "node {member}");
+        for member in replicas.iter().copied().map(member_index) {
+            assert!(!self.is_unelectable(member), "node {member}");
             assert_eq!(self.live_keys(member), keys, "node {member}");
         }
     }
@@ -338,7 +330,7 @@ impl Fixture {
     pub(crate) fn lose_first_segment(&mut self, member: usize) {
         self.cluster.crash(member, Crash::Process);
         for suffix in ["log", "index", "timeindex"] {
-            let path = directory().join(format!("{:020}.{suffix}", 0));
+            let path = partition_dir().join(format!("{:020}.{suffix}", 0));
             let removed = self.disk(member).remove_file(&path);
             removed.expect("the file exists");
         }

@@ -29,8 +29,7 @@ use records::{BatchBuilder, Compression};
 use simulator::{Cluster, ClusterSettings};
 use types::{Offset, ProducerEpoch, ProducerId, Timestamp};
 
-// RENAME OFFSETS OFFSETS_TOPIC
-const OFFSETS: &str = "__consumer_offsets";
+const OFFSETS_TOPIC: &str = "__consumer_offsets";
 
 fn start_broker() -> Cluster {
     start_broker_with("")
@@ -50,8 +49,7 @@ fn start_broker_with(properties: &str) -> Cluster {
     cluster
 }
 
-// RENAME create create_topic
-fn create(cluster: &mut Cluster, name: &str, configs: &[(&str, &str)]) {
+fn create_topic(cluster: &mut Cluster, name: &str, configs: &[(&str, &str)]) {
     let config = |(key, value): &(&str, &str)| CreatableTopicConfig {
         name: (*key).into(),
         value: Some((*value).into()),
@@ -71,8 +69,7 @@ fn create(cluster: &mut Cluster, name: &str, configs: &[(&str, &str)]) {
     assert_eq!(response.topics[0].error_code, 0, "{response:?}");
 }
 
-// RENAME produce_as produce_with_transactional_id
-fn produce_as(
+fn produce_with_transactional_id(
     cluster: &mut Cluster,
     transactional_id: Option<&str>,
     topics: &[(&str, Bytes)],
@@ -101,7 +98,7 @@ fn produce_as(
 }
 
 fn produce(cluster: &mut Cluster, topic: &str, batch: Bytes) -> PartitionProduceResponse {
-    produce_as(cluster, None, &[(topic, batch)]).remove(0)
+    produce_with_transactional_id(cluster, None, &[(topic, batch)]).remove(0)
 }
 
 fn batch(keys: &[Option<&[u8]>]) -> Bytes {
@@ -168,10 +165,10 @@ fn clients_cannot_write_or_delete_records_of_internal_topics() {
     let mut cluster = start_broker();
     let _ = find_coordinator(&mut cluster);
     for name in ["__transaction_state", "__share_group_state"] {
-        create(&mut cluster, name, &[]);
+        create_topic(&mut cluster, name, &[]);
     }
     let invalid = ErrorCode::InvalidTopicException.code();
-    for name in [OFFSETS, "__transaction_state", "__share_group_state"] {
+    for name in [OFFSETS_TOPIC, "__transaction_state", "__share_group_state"] {
         let response = produce(&mut cluster, name, batch(&[Some(b"key")]));
         assert_eq!(response.error_code, invalid, "{name}: {response:?}");
         assert_eq!(delete_below(&mut cluster, name, 0), invalid, "{name}");
@@ -181,15 +178,15 @@ fn clients_cannot_write_or_delete_records_of_internal_topics() {
 #[test]
 fn transactional_batch_without_transactional_id_fails_whole_request() {
     let mut cluster = start_broker();
-    create(&mut cluster, "orders", &[]);
-    create(&mut cluster, "events", &[]);
+    create_topic(&mut cluster, "orders", &[]);
+    create_topic(&mut cluster, "events", &[]);
     let rejected = ErrorCode::TransactionalIdAuthorizationFailed.code();
     let plain = batch(&[Some(b"key")]);
     let both = [
         ("orders", plain.clone()),
         ("events", transactional_batch(0)),
     ];
-    for response in produce_as(&mut cluster, None, &both) {
+    for response in produce_with_transactional_id(&mut cluster, None, &both) {
         assert_eq!(response.error_code, rejected, "{response:?}");
     }
     let response = produce(&mut cluster, "events", plain);
@@ -200,7 +197,7 @@ fn transactional_batch_without_transactional_id_fails_whole_request() {
 #[test]
 fn inherited_open_transaction_ends_when_its_records_are_deleted() {
     let mut cluster = start_broker();
-    create(&mut cluster, "orders", &[]);
+    create_topic(&mut cluster, "orders", &[]);
     for _ in 0..6 {
         let response = produce(&mut cluster, "orders", batch(&[Some(b"key")]));
         assert_eq!(response.error_code, 0);
@@ -240,24 +237,27 @@ fn inherited_open_transaction_ends_when_its_records_are_deleted() {
 #[test]
 fn response_lists_every_invalid_record_of_batch() {
     let mut cluster = start_broker();
-    create(&mut cluster, "latest", &[("cleanup.policy", "compact")]);
+    create_topic(&mut cluster, "latest", &[("cleanup.policy", "compact")]);
     let keys = [Some(&b"a"[..]), None, Some(b"c"), None];
     let response = produce(&mut cluster, "latest", batch(&keys));
     assert_eq!(response.error_code, ErrorCode::InvalidRecord.code());
     let errors = response.record_errors.iter();
-    let named: Vec<i32> = errors.map(|error| error.batch_index).collect();
-    assert_eq!(named, [1, 3]);
+    let indexes: Vec<i32> = errors.map(|error| error.batch_index).collect();
+    assert_eq!(indexes, [1, 3]);
     let second = response.record_errors[1]
         .batch_index_error_message
         .as_deref();
     assert!(
-        second.is_some_and(|why| why.contains("record 3")),
+        second.is_some_and(|message| message.contains("record 3")),
         "{second:?}"
     );
 
-    let many = produce_many_keyless_records(&mut cluster);
-    assert_eq!(many.len(), 500);
-    let with_message = many.iter().filter(|has_message| **has_message).count();
+    let has_messages = produce_many_keyless_records(&mut cluster);
+    assert_eq!(has_messages.len(), 500);
+    let with_message = has_messages
+        .iter()
+        .filter(|has_message| **has_message)
+        .count();
     assert_eq!(with_message, 100);
 }
 
@@ -289,15 +289,14 @@ fn size_limits_apply_to_recompressed_batch() {
         ),
     ];
     for (name, configs, error) in cases {
-        create(&mut cluster, name, configs);
+        create_topic(&mut cluster, name, configs);
         let response = produce(&mut cluster, name, zeros.clone());
         assert_eq!(response.error_code, error.code(), "{name}: {response:?}");
     }
 }
 
 /// Changes the dynamic default of a setting for all brokers.
-// RENAME set_for_brokers set_cluster_default
-fn set_for_brokers(cluster: &mut Cluster, name: &str, value: &str) {
+fn set_cluster_default(cluster: &mut Cluster, name: &str, value: &str) {
     const BROKER: i8 = 4;
     let request = IncrementalAlterConfigsRequest {
         resources: vec![AlterConfigsResource {
@@ -319,9 +318,9 @@ fn set_for_brokers(cluster: &mut Cluster, name: &str, value: &str) {
 fn producer_id_expiration_can_be_changed_without_restart() {
     let properties = "log.retention.check.interval.ms=100\nlog.initial.task.delay.ms=100\n";
     let mut cluster = start_broker_with(properties);
-    let stamped = [("message.timestamp.type", "LogAppendTime")];
-    create(&mut cluster, "orders", &stamped);
-    let numbered = |sequence| {
+    let log_append_time = [("message.timestamp.type", "LogAppendTime")];
+    create_topic(&mut cluster, "orders", &log_append_time);
+    let batch_with_sequence = |sequence| {
         let builder = BatchBuilder::new(Offset::ZERO);
         let mut builder = builder.producer(ProducerId(7), ProducerEpoch(0), sequence);
         builder.append(Timestamp(-1), Some(b"key"), Some(b"value"), &[]);
@@ -329,16 +328,11 @@ fn producer_id_expiration_can_be_changed_without_restart() {
     };
     let write = |cluster: &mut Cluster, sequence| {
         cluster.simulation.run_for(Duration::from_secs(5));
-        produce(cluster, "orders", numbered(sequence)).error_code
+        produce(cluster, "orders", batch_with_sequence(sequence)).error_code
     };
     assert_eq!(write(&mut cluster, 0), 0);
     let gap = ErrorCode::OutOfOrderSequenceNumber.code();
     assert_eq!(write(&mut cluster, 100), gap);
-    set_for_brokers(&mut cluster, "producer.id.expiration.ms", "1000");
+    set_cluster_default(&mut cluster, "producer.id.expiration.ms", "1000");
     assert_eq!(write(&mut cluster, 100), 0);
 }
-// RENAME all named indexes
-// RENAME all why message
-// RENAME all stamped log_append_time
-// RENAME all numbered batch_with_sequence
-// RENAME all many has_messages

@@ -6,7 +6,7 @@
 
 use std::time::Duration;
 
-use crate::workload_fixture::{History, NODES, WorkloadFixture, seeds};
+use crate::workload_fixture::{NODES, RunResult, WorkloadFixture, seeds};
 use environment_sim::{Crash, NetworkSettings};
 use simulator::{Cluster, ClusterSettings};
 
@@ -16,15 +16,15 @@ fn run_with_crashes(
     network: NetworkSettings,
     configs: &[(&str, &str)],
     crash: Crash,
-) -> History {
+) -> RunResult {
     let mut fixture = WorkloadFixture::start(seed, network, "", configs);
     for round in 0..3 {
         fixture.wait_for_acks(60, &format!("round {round}"));
         let victim = {
             let random = fixture.cluster.simulation.random();
-            let more = random.between(Duration::ZERO, Duration::from_millis(50));
+            let extra_time = random.between(Duration::ZERO, Duration::from_millis(50));
             let victim = usize::try_from(random.below(NODES as u64)).expect("a small number");
-            fixture.cluster.simulation.run_for(more);
+            fixture.cluster.simulation.run_for(extra_time);
             victim
         };
         fixture.cluster.crash(victim, crash);
@@ -36,7 +36,7 @@ fn run_with_crashes(
 }
 
 /// Crashes and restarts all machines at once, three times.
-fn run_with_power_failures(seed: u64, configs: &[(&str, &str)]) -> History {
+fn run_with_power_failures(seed: u64, configs: &[(&str, &str)]) -> RunResult {
     let mut fixture = WorkloadFixture::start(seed, NetworkSettings::default(), "", configs);
     for round in 0..3 {
         fixture.wait_for_acks(60, &format!("round {round}"));
@@ -56,8 +56,8 @@ fn run_with_power_failures(seed: u64, configs: &[(&str, &str)]) -> History {
 }
 
 const MIN_ISR_2: &[(&str, &str)] = &[("min.insync.replicas", "2")];
-// RENAME FLUSHED FLUSH_EVERY_RECORD
-const FLUSHED: &[(&str, &str)] = &[("min.insync.replicas", "2"), ("flush.messages", "1")];
+const FLUSH_EVERY_RECORD: &[(&str, &str)] =
+    &[("min.insync.replicas", "2"), ("flush.messages", "1")];
 
 fn bad_network() -> NetworkSettings {
     NetworkSettings {
@@ -94,7 +94,7 @@ fn acked_records_survive_single_machine_crashes() {
 #[test]
 fn flushed_acked_records_survive_power_failures() {
     for seed in seeds(10) {
-        let history = run_with_power_failures(seed, FLUSHED);
+        let history = run_with_power_failures(seed, FLUSH_EVERY_RECORD);
         assert_eq!(history.violations, [""; 0], "seed {seed}");
     }
 }
@@ -102,7 +102,7 @@ fn flushed_acked_records_survive_power_failures() {
 #[test]
 fn flushed_topic_survives_crashes_on_unreliable_network() {
     for seed in seeds(10) {
-        let history = run_with_crashes(seed, bad_network(), FLUSHED, Crash::Process);
+        let history = run_with_crashes(seed, bad_network(), FLUSH_EVERY_RECORD, Crash::Process);
         assert_eq!(history.violations, [""; 0], "seed {seed}");
     }
 }
@@ -124,12 +124,12 @@ fn same_seed_produces_same_trace() {
 }
 
 /// Returns the listener settings of a node.
-fn listeners(member: usize, (clients, brokers): (u16, u16), between_brokers: &str) -> String {
+fn listeners(member: usize, (clients, brokers): (u16, u16), inter_broker_listener: &str) -> String {
     let host = format!("n{}", member + 1);
     format!(
         "listeners=PLAINTEXT://{host}:{clients},BROKER://{host}:{brokers},CONTROLLER://{host}:9093\n\
          listener.security.protocol.map=PLAINTEXT:PLAINTEXT,BROKER:PLAINTEXT,CONTROLLER:PLAINTEXT\n\
-         inter.broker.listener.name={between_brokers}\n"
+         inter.broker.listener.name={inter_broker_listener}\n"
     )
 }
 
@@ -159,5 +159,3 @@ fn inter_broker_listener_can_change_in_rolling_restart() {
         fixture.finish_without_violations();
     }
 }
-// RENAME all more extra_time
-// RENAME all between_brokers inter_broker_listener

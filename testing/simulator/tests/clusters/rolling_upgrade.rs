@@ -7,18 +7,17 @@ use environment_sim::SimulationSettings;
 use simulator::{Cluster, ClusterSettings, Workload, WorkloadSettings, checkers};
 
 const NODES: usize = 3;
-// RENAME LIMIT TIMEOUT
-const LIMIT: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Runs until 20 more records are acknowledged.
-fn assert_progress(cluster: &mut Cluster, workload: &Arc<Workload>, what: &str) {
+fn assert_progress(cluster: &mut Cluster, workload: &Arc<Workload>, phase: &str) {
     let until = workload.acknowledged() + 20;
     let has_progressed = cluster
         .simulation
-        .run_until(LIMIT, |_| workload.acknowledged() >= until);
+        .run_until(TIMEOUT, |_| workload.acknowledged() >= until);
     assert!(
         has_progressed,
-        "{what}: nothing is acknowledged in {LIMIT:?}"
+        "{phase}: nothing is acknowledged in {TIMEOUT:?}"
     );
 }
 
@@ -33,7 +32,7 @@ fn upgrade_and_downgrade(seed: u64) {
         simulation,
     });
     for member in 0..NODES {
-        cluster.change_release(member, true);
+        cluster.set_previous_release(member, true);
         cluster.start(member).expect("the node starts");
     }
     let workload = cluster.start_workload(WorkloadSettings {
@@ -45,10 +44,10 @@ fn upgrade_and_downgrade(seed: u64) {
     for is_older in [false, true] {
         for member in 0..NODES {
             assert!(
-                cluster.stop(member, LIMIT),
+                cluster.stop(member, TIMEOUT),
                 "node {member} shuts down cleanly"
             );
-            cluster.change_release(member, is_older);
+            cluster.set_previous_release(member, is_older);
             cluster.start(member).expect("the node restarts");
             assert_progress(
                 &mut cluster,
@@ -61,7 +60,7 @@ fn upgrade_and_downgrade(seed: u64) {
     workload.read_back();
     let read = cluster
         .simulation
-        .run_until(LIMIT * 2, |_| workload.has_read_all());
+        .run_until(TIMEOUT * 2, |_| workload.has_read_all());
     assert!(
         read,
         "the consumer did not reach the log end, {:?}",
@@ -76,4 +75,3 @@ fn rolling_upgrade_and_downgrade_lose_no_records() {
         upgrade_and_downgrade(seed);
     }
 }
-// RENAME all what phase

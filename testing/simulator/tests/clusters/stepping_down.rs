@@ -17,12 +17,11 @@ use simulator::{Cluster, ClusterSettings};
 use types::{BrokerId, Offset, PartitionIndex};
 
 use crate::test_client::{send_request, single_batch_fetch};
-use crate::workload_fixture::member;
+use crate::workload_fixture::member_index;
 
 const TOPIC: &str = "orders";
 const ACKS_ALL: i16 = -1;
-// RENAME BY_RACK RACK_AWARE_SELECTOR
-const BY_RACK: &str =
+const RACK_AWARE_SELECTOR: &str =
     "replica.selector.class=org.apache.kafka.common.replica.RackAwareReplicaSelector\n";
 
 /// A cluster with one partition and `min.insync.replicas=2`. Its methods take node IDs, not
@@ -39,9 +38,8 @@ fn settings(nodes: usize, properties: &str) -> ClusterSettings {
     }
 }
 
-// RENAME index node_index
-fn index(node: i32) -> usize {
-    member(BrokerId(node))
+fn node_index(node: i32) -> usize {
+    member_index(BrokerId(node))
 }
 
 impl Fixture {
@@ -94,7 +92,7 @@ impl Fixture {
             cluster.start(member).expect("the node starts");
         }
         let mut fixture = Self { cluster };
-        fixture.run(5);
+        fixture.run_for_secs(5);
         fixture
     }
 
@@ -116,11 +114,11 @@ impl Fixture {
             timeout_ms: 5000,
             ..CreateTopicsRequest::default()
         };
-        let response = send_request(&mut self.cluster, index(replicas[0]), 7, &request);
+        let response = send_request(&mut self.cluster, node_index(replicas[0]), 7, &request);
         assert_eq!(response.topics[0].error_code, 0);
-        self.run(1);
+        self.run_for_secs(1);
         assert_eq!(self.produce(replicas[0], ACKS_ALL), ErrorCode::None);
-        self.run(1);
+        self.run_for_secs(1);
     }
 
     /// Causes a metadata change of more than 600 bytes.
@@ -134,18 +132,17 @@ impl Fixture {
             }],
             ..CreateTopicsRequest::default()
         };
-        send_request(&mut self.cluster, index(node), 7, &request);
+        send_request(&mut self.cluster, node_index(node), 7, &request);
     }
 
-    // RENAME run run_for_secs
-    fn run(&mut self, seconds: u64) {
+    fn run_for_secs(&mut self, seconds: u64) {
         let duration = Duration::from_secs(seconds);
         self.cluster.simulation.run_for(duration);
     }
 
     fn disconnect(&mut self, node: i32, others: &[i32]) {
         for &other in others {
-            let [one, other] = [node, other].map(|id| self.cluster.process(index(id)));
+            let [one, other] = [node, other].map(|id| self.cluster.process(node_index(id)));
             self.cluster.simulation.partition_one_way(one, other);
             self.cluster.simulation.partition_one_way(other, one);
         }
@@ -153,7 +150,7 @@ impl Fixture {
 
     fn active_controller(&self) -> i32 {
         let is_active = |node: &i32| {
-            let controller = self.cluster.controller(index(*node));
+            let controller = self.cluster.controller(node_index(*node));
             controller.is_some_and(|controller| controller.is_active())
         };
         let nodes = (1..).take(self.cluster.len());
@@ -161,7 +158,9 @@ impl Fixture {
     }
 
     fn image(&self) -> Image {
-        let controller = self.cluster.controller(index(self.active_controller()));
+        let controller = self
+            .cluster
+            .controller(node_index(self.active_controller()));
         controller.expect("a running controller").image()
     }
 
@@ -173,8 +172,7 @@ impl Fixture {
     }
 
     /// Returns the leader and the sorted ISR.
-    // RENAME state leader_and_isr
-    fn state(&self) -> (i32, Vec<i32>) {
+    fn leader_and_isr(&self) -> (i32, Vec<i32>) {
         let partition = self.partition();
         let mut isr: Vec<_> = partition.in_sync.iter().map(|id| id.0).collect();
         isr.sort_unstable();
@@ -203,7 +201,7 @@ impl Fixture {
             }],
             ..ProduceRequest::default()
         };
-        let response = send_request(&mut self.cluster, index(node), 9, &request);
+        let response = send_request(&mut self.cluster, node_index(node), 9, &request);
         let code = response.responses[0].partition_responses[0].error_code;
         ErrorCode::from_code(code).expect("a known error")
     }
@@ -216,7 +214,7 @@ impl Fixture {
             rack_id: (&*rack.expect("a broker with a rack")).into(),
             ..single_batch_fetch(TOPIC, 0, offset)
         };
-        let response = send_request(&mut self.cluster, index(node), 12, &request);
+        let response = send_request(&mut self.cluster, node_index(node), 12, &request);
         let code = response.responses[0].partitions[0].error_code;
         ErrorCode::from_code(code).expect("a known error")
     }
@@ -230,7 +228,7 @@ impl Fixture {
             topics: Some(vec![topic]),
             ..MetadataRequest::default()
         };
-        send_request(&mut self.cluster, index(node), 12, &request)
+        send_request(&mut self.cluster, node_index(node), 12, &request)
     }
 
     /// Asserts that one of `nodes` acknowledges a write within 8 s. That leaves clients 2 s of the
@@ -247,8 +245,7 @@ impl Fixture {
         panic!("writes did not resume: {:?}", self.partition());
     }
 
-    // RENAME fenced fenced_brokers
-    fn fenced(&self) -> Vec<i32> {
+    fn fenced_brokers(&self) -> Vec<i32> {
         let image = self.image();
         let fenced = image.brokers().values().filter(|broker| broker.fenced);
         fenced.map(|broker| broker.id.0).collect()
@@ -260,44 +257,44 @@ fn leader_cut_off_from_followers_steps_down_and_later_rejoins() {
     let mut fixture = Fixture::new("");
     fixture.disconnect(2, &[3, 4]);
     fixture.assert_writes_resume(&[2, 3, 4]);
-    assert_eq!(fixture.state(), (3, vec![3, 4]));
+    assert_eq!(fixture.leader_and_isr(), (3, vec![3, 4]));
     assert_eq!(fixture.partition().partition_epoch.0, 1, "one change");
     assert_eq!(fixture.fetch(3, 0), ErrorCode::None);
     fixture.cluster.simulation.heal();
-    fixture.run(10);
-    assert_eq!(fixture.state(), (3, vec![2, 3, 4]));
+    fixture.run_for_secs(10);
+    assert_eq!(fixture.leader_and_isr(), (3, vec![2, 3, 4]));
 }
 
 #[test]
 fn idle_follower_stays_out_of_isr_until_it_fetches() {
     let mut fixture = Fixture::new("");
     fixture.disconnect(2, &[3]);
-    fixture.run(20);
-    assert_eq!(fixture.state(), (2, vec![2, 4]));
+    fixture.run_for_secs(20);
+    assert_eq!(fixture.leader_and_isr(), (2, vec![2, 4]));
     assert_eq!(fixture.partition().partition_epoch.0, 1, "one change");
     fixture.cluster.simulation.heal();
-    fixture.run(5);
-    assert_eq!(fixture.state(), (2, vec![2, 3, 4]));
+    fixture.run_for_secs(5);
+    assert_eq!(fixture.leader_and_isr(), (2, vec![2, 3, 4]));
 }
 
 #[test]
 fn fenced_idle_follower_rejoins_with_old_fetch_session() {
     let mut fixture = Fixture::new("");
     fixture.disconnect(3, &[1]);
-    fixture.run(6);
-    assert_eq!(fixture.state(), (2, vec![2, 4]));
+    fixture.run_for_secs(6);
+    assert_eq!(fixture.leader_and_isr(), (2, vec![2, 4]));
     fixture.cluster.simulation.heal();
-    fixture.run(5);
-    assert_eq!(fixture.state(), (2, vec![2, 3, 4]));
+    fixture.run_for_secs(5);
+    assert_eq!(fixture.leader_and_isr(), (2, vec![2, 3, 4]));
 }
 
 #[test]
 fn short_network_partition_changes_nothing() {
     let mut fixture = Fixture::new("");
     fixture.disconnect(2, &[3, 4]);
-    fixture.run(3);
+    fixture.run_for_secs(3);
     fixture.cluster.simulation.heal();
-    fixture.run(10);
+    fixture.run_for_secs(10);
     assert_eq!(fixture.partition().partition_epoch.0, 0);
 }
 
@@ -306,7 +303,7 @@ fn follower_that_cannot_reach_leader_leaves_isr_early() {
     let mut fixture = Fixture::new("");
     fixture.disconnect(2, &[3]);
     fixture.assert_writes_resume(&[2]);
-    assert_eq!(fixture.state(), (2, vec![2, 4]));
+    assert_eq!(fixture.leader_and_isr(), (2, vec![2, 4]));
 }
 
 #[test]
@@ -316,7 +313,7 @@ fn leader_steps_down_after_losing_its_last_follower() {
     fixture.assert_writes_resume(&[2]);
     fixture.disconnect(2, &[4]);
     fixture.assert_writes_resume(&[2, 3, 4]);
-    assert_eq!(fixture.state(), (4, vec![3, 4]));
+    assert_eq!(fixture.leader_and_isr(), (4, vec![3, 4]));
 }
 
 #[test]
@@ -325,9 +322,9 @@ fn leadership_moves_at_most_once_when_all_links_are_down() {
     fixture.disconnect(2, &[3, 4]);
     fixture.disconnect(3, &[4]);
     for _ in 0..20 {
-        let leader = fixture.state().0;
+        let leader = fixture.leader_and_isr().0;
         assert_ne!(fixture.produce(leader, ACKS_ALL), ErrorCode::None);
-        fixture.run(3);
+        fixture.run_for_secs(3);
     }
     let partition = fixture.partition();
     assert!(partition.leader_epoch.0 <= 1, "{partition:?}");
@@ -338,12 +335,12 @@ fn leadership_moves_at_most_once_when_all_links_are_down() {
 fn leader_stays_leader_when_followers_hang() {
     let mut fixture = Fixture::new("");
     for follower in [3, 4] {
-        let process = fixture.cluster.process(index(follower));
+        let process = fixture.cluster.process(node_index(follower));
         let simulation = &mut fixture.cluster.simulation;
         simulation.pause(process, Duration::from_secs(60));
     }
-    fixture.run(20);
-    assert_eq!(fixture.state(), (2, vec![2]));
+    fixture.run_for_secs(20);
+    assert_eq!(fixture.leader_and_isr(), (2, vec![2]));
     assert_eq!(fixture.produce(2, 1), ErrorCode::None);
 }
 
@@ -353,7 +350,7 @@ fn leader_stays_leader_when_followers_flush_slowly() {
     let mut fixture =
         Fixture::new("log.flush.interval.messages=1\nreplica.lag.time.max.ms=30000\n");
     for follower in [3, 4] {
-        let process = fixture.cluster.process(index(follower));
+        let process = fixture.cluster.process(node_index(follower));
         let delay = DiskDelay {
             flush: Duration::from_secs(8),
             ..DiskDelay::default()
@@ -362,7 +359,7 @@ fn leader_stays_leader_when_followers_flush_slowly() {
     }
     for _ in 0..3 {
         assert_eq!(fixture.produce(2, ACKS_ALL), ErrorCode::RequestTimedOut);
-        fixture.run(9);
+        fixture.run_for_secs(9);
     }
     assert_eq!(fixture.partition().partition_epoch.0, 0);
 }
@@ -371,8 +368,8 @@ fn leader_stays_leader_when_followers_flush_slowly() {
 fn isolated_leader_rejects_writes_and_redirects_clients() {
     let mut fixture = Fixture::new("");
     fixture.disconnect(2, &[1, 3, 4]);
-    fixture.run(6);
-    assert_eq!(fixture.state().0, 3);
+    fixture.run_for_secs(6);
+    assert_eq!(fixture.leader_and_isr().0, 3);
     assert_eq!(fixture.produce(2, 1), ErrorCode::NotLeaderOrFollower);
     assert_eq!(fixture.fetch(2, 0), ErrorCode::None);
     assert_eq!(fixture.fetch(2, 1), ErrorCode::NotLeaderOrFollower);
@@ -395,13 +392,13 @@ fn leader_keeps_serving_without_controller_while_followers_fetch() {
     let controller = fixture.cluster.process(0);
     let simulation = &mut fixture.cluster.simulation;
     simulation.pause(controller, Duration::from_secs(120));
-    fixture.run(20);
+    fixture.run_for_secs(20);
     assert_eq!(fixture.produce(2, ACKS_ALL), ErrorCode::None);
     fixture.disconnect(2, &[3, 4]);
-    fixture.run(6);
+    fixture.run_for_secs(6);
     assert_eq!(fixture.produce(2, 1), ErrorCode::NotLeaderOrFollower);
     fixture.cluster.simulation.heal();
-    fixture.run(3);
+    fixture.run_for_secs(3);
     assert_eq!(fixture.produce(2, ACKS_ALL), ErrorCode::None);
     assert_eq!(fixture.metadata(2).topics[0].partitions[0].leader_id, 2);
 }
@@ -410,14 +407,14 @@ fn leader_keeps_serving_without_controller_while_followers_fetch() {
 fn isolated_follower_redirects_consumers_until_back_in_sync() {
     // In the second case the follower does not learn that it has left the ISR.
     for unreachable in [&[2][..], &[1, 2]] {
-        let mut fixture = Fixture::new(BY_RACK);
+        let mut fixture = Fixture::new(RACK_AWARE_SELECTOR);
         assert_eq!(fixture.fetch(3, 1), ErrorCode::None);
         fixture.disconnect(3, unreachable);
-        fixture.run(8);
+        fixture.run_for_secs(8);
         assert_eq!(fixture.fetch(3, 0), ErrorCode::None);
         assert_eq!(fixture.fetch(3, 1), ErrorCode::NotLeaderOrFollower);
         fixture.cluster.simulation.heal();
-        fixture.run(5);
+        fixture.run_for_secs(5);
         assert_eq!(fixture.fetch(3, 1), ErrorCode::None);
     }
 }
@@ -427,7 +424,7 @@ fn zookeeper_controller_resigns_if_it_reaches_no_broker() {
     let (mut fixture, [leader, follower, controller]) = Fixture::on_zookeeper();
     fixture.disconnect(controller, &[leader, follower]);
     fixture.assert_writes_resume(&[leader]);
-    assert_eq!(fixture.fenced(), [controller]);
+    assert_eq!(fixture.fenced_brokers(), [controller]);
     assert_eq!(fixture.partition().leader_epoch.0, 0);
 }
 
@@ -436,24 +433,24 @@ fn zookeeper_controllers_stop_resigning_when_all_links_are_down() {
     let (mut fixture, [one, two, three]) = Fixture::on_zookeeper();
     fixture.disconnect(one, &[two, three]);
     fixture.disconnect(two, &[three]);
-    fixture.run(20);
+    fixture.run_for_secs(20);
     let epoch = fixture.image().position().epoch;
-    fixture.run(100);
+    fixture.run_for_secs(100);
     assert_eq!(fixture.image().position().epoch, epoch);
-    assert_eq!(fixture.fenced().len(), 2);
+    assert_eq!(fixture.fenced_brokers().len(), 2);
 }
 
 #[test]
 fn sole_controller_fences_no_broker_during_short_isolation() {
     let mut fixture = Fixture::with_dedicated_controllers(1);
     fixture.disconnect(1, &[2, 3, 4]);
-    fixture.run(8);
+    fixture.run_for_secs(8);
     fixture.cluster.simulation.heal();
-    fixture.run(5);
+    fixture.run_for_secs(5);
     assert_eq!(fixture.partition().partition_epoch.0, 0);
     fixture.disconnect(1, &[2, 3, 4]);
-    fixture.run(40);
-    assert_eq!(fixture.fenced(), [2, 3, 4]);
+    fixture.run_for_secs(40);
+    assert_eq!(fixture.fenced_brokers(), [2, 3, 4]);
 }
 
 #[test]
@@ -461,7 +458,7 @@ fn quorum_leader_resigns_if_it_reaches_no_broker() {
     let mut fixture = Fixture::with_dedicated_controllers(3);
     let isolated = fixture.active_controller();
     fixture.disconnect(isolated, &[4, 5, 6]);
-    fixture.run(15);
+    fixture.run_for_secs(15);
     assert_ne!(fixture.active_controller(), isolated);
     assert_eq!(fixture.partition().partition_epoch.0, 0);
 }
@@ -471,34 +468,34 @@ fn controller_resigns_if_partition_needs_unreachable_broker() {
     let mut fixture = Fixture::with_dedicated_controllers(3);
     let controller = fixture.active_controller();
     fixture.disconnect(controller, &[5]);
-    fixture.run(10);
+    fixture.run_for_secs(10);
     assert_eq!(
-        (fixture.active_controller(), fixture.fenced()),
+        (fixture.active_controller(), fixture.fenced_brokers()),
         (controller, vec![5])
     );
-    fixture.cluster.crash(index(6), Crash::Process);
+    fixture.cluster.crash(node_index(6), Crash::Process);
     fixture.assert_writes_resume(&[4]);
-    assert_eq!(fixture.state(), (4, vec![4, 5]));
+    assert_eq!(fixture.leader_and_isr(), (4, vec![4, 5]));
 }
 
 #[test]
 fn zookeeper_controller_that_loses_its_peers_one_by_one_resigns() {
     let (mut fixture, [leader, follower, controller]) = Fixture::on_zookeeper();
     fixture.disconnect(controller, &[follower]);
-    fixture.run(6);
+    fixture.run_for_secs(6);
     fixture.disconnect(controller, &[leader]);
-    fixture.run(1);
+    fixture.run_for_secs(1);
     fixture.assert_writes_resume(&[leader, follower]);
-    assert_eq!(fixture.fenced(), [controller]);
+    assert_eq!(fixture.fenced_brokers(), [controller]);
 }
 
 #[test]
 fn crashed_brokers_cause_only_one_controller_election() {
     let mut fixture = Fixture::with_dedicated_controllers(3);
     let epoch = fixture.image().position().epoch;
-    fixture.cluster.crash(index(5), Crash::Machine);
-    fixture.cluster.crash(index(6), Crash::Machine);
-    fixture.run(80);
+    fixture.cluster.crash(node_index(5), Crash::Machine);
+    fixture.cluster.crash(node_index(6), Crash::Machine);
+    fixture.run_for_secs(80);
     assert_eq!(fixture.image().position().epoch.0, epoch.0 + 1);
 }
 
@@ -510,43 +507,49 @@ fn follower_reaches_new_leader_during_dns_outage() {
         fails: true,
     };
     for node in 1..=4 {
-        let process = fixture.cluster.process(index(node));
+        let process = fixture.cluster.process(node_index(node));
         fixture.cluster.simulation.set_name_server(process, silent);
     }
-    fixture.cluster.crash(index(2), Crash::Process);
+    fixture.cluster.crash(node_index(2), Crash::Process);
     fixture.assert_writes_resume(&[3, 4]);
 }
 
 #[test]
 fn repeated_pauses_do_not_extend_broker_session() {
     let mut fixture = Fixture::new("");
-    let leader = fixture.cluster.process(index(2));
+    let leader = fixture.cluster.process(node_index(2));
     let simulation = &mut fixture.cluster.simulation;
     for _ in 0..20 {
         simulation.pause(leader, Duration::from_millis(2_200));
         simulation.run_for(Duration::from_millis(2_300));
     }
     simulation.pause(leader, Duration::from_secs(60));
-    fixture.run(4);
-    assert_eq!(fixture.state(), (3, vec![3, 4]));
+    fixture.run_for_secs(4);
+    assert_eq!(fixture.leader_and_isr(), (3, vec![3, 4]));
 }
 
 #[test]
 fn broker_is_fenced_while_it_receives_no_metadata() {
     for (mut fixture, [stale, other, _]) in [(Fixture::new(""), [2, 3, 4]), Fixture::on_zookeeper()]
     {
-        let process = fixture.cluster.process(index(stale));
+        let process = fixture.cluster.process(node_index(stale));
         fixture.cluster.simulation.drop_large_messages(process, 600);
         fixture.create_large_topic(other);
-        fixture.run(8);
-        assert_eq!(fixture.fenced(), [stale]);
+        fixture.run_for_secs(8);
+        assert_eq!(fixture.fenced_brokers(), [stale]);
         assert_eq!(fixture.produce(other, ACKS_ALL), ErrorCode::None);
-        fixture.run(6);
-        assert_eq!(fixture.fenced(), [stale]);
+        fixture.run_for_secs(6);
+        assert_eq!(fixture.fenced_brokers(), [stale]);
         assert_eq!(fixture.produce(stale, 1), ErrorCode::NotLeaderOrFollower);
         fixture.cluster.simulation.heal();
-        fixture.run(10);
-        assert_eq!((fixture.fenced().len(), fixture.state().1.len()), (0, 3));
+        fixture.run_for_secs(10);
+        assert_eq!(
+            (
+                fixture.fenced_brokers().len(),
+                fixture.leader_and_isr().1.len()
+            ),
+            (0, 3)
+        );
     }
 }
 
@@ -554,12 +557,12 @@ fn broker_is_fenced_while_it_receives_no_metadata() {
 fn brokers_stay_unfenced_if_most_receive_no_metadata() {
     let mut fixture = Fixture::new("");
     for node in [2, 3, 4] {
-        let process = fixture.cluster.process(index(node));
+        let process = fixture.cluster.process(node_index(node));
         fixture.cluster.simulation.drop_large_messages(process, 600);
     }
     fixture.create_large_topic(1);
-    fixture.run(20);
-    assert_eq!(fixture.fenced(), [0; 0]);
+    fixture.run_for_secs(20);
+    assert_eq!(fixture.fenced_brokers(), [0; 0]);
 }
 
 #[test]
@@ -568,12 +571,12 @@ fn elr_member_replaces_unreachable_leader_only_after_short_absence() {
         let mut fixture = Fixture::new("");
         for follower in [3, 4] {
             fixture.disconnect(follower, &[1, 2]);
-            fixture.run(5);
+            fixture.run_for_secs(5);
         }
-        fixture.run(absence);
+        fixture.run_for_secs(absence);
         assert_eq!(fixture.partition().eligible_leaders, [BrokerId(4)]);
-        let controller = fixture.cluster.process(index(1));
-        for follower in [3, 4].map(|node| fixture.cluster.process(index(node))) {
+        let controller = fixture.cluster.process(node_index(1));
+        for follower in [3, 4].map(|node| fixture.cluster.process(node_index(node))) {
             fixture
                 .cluster
                 .simulation
@@ -583,7 +586,7 @@ fn elr_member_replaces_unreachable_leader_only_after_short_absence() {
                 .simulation
                 .heal_one_way(follower, controller);
         }
-        fixture.run(10);
-        assert_eq!(fixture.state(), expected);
+        fixture.run_for_secs(10);
+        assert_eq!(fixture.leader_and_isr(), expected);
     }
 }

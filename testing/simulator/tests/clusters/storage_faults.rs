@@ -21,12 +21,11 @@ use records::Batch;
 use simulator::checkers::{self, Logs};
 use simulator::{Cluster, ClusterSettings, Workload, WorkloadSettings};
 
-// RENAME LIMIT TIMEOUT
-const LIMIT: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 const TOPIC: &str = "events";
 const PARTITIONS: i32 = 3;
 
-fn seeds(few: u64) -> Range<u64> {
+fn seeds(default_count: u64) -> Range<u64> {
     let number = |name| {
         std::env::var(name)
             .ok()
@@ -34,7 +33,7 @@ fn seeds(few: u64) -> Range<u64> {
     };
     match (number("SEED"), number("SEEDS")) {
         (Some(one), _) => one..one + 1,
-        (None, count) => 0..count.unwrap_or(few),
+        (None, count) => 0..count.unwrap_or(default_count),
     }
 }
 
@@ -62,14 +61,14 @@ impl Fixture {
         for member in 0..nodes {
             cluster.start(member).expect("the node starts");
         }
-        let own = |(key, value): &(&str, &str)| ((*key).to_owned(), (*value).to_owned());
-        let min = if nodes == 1 { "1" } else { "2" };
-        let configs = [("flush.messages", "1"), ("min.insync.replicas", min)];
+        let to_owned = |(key, value): &(&str, &str)| ((*key).to_owned(), (*value).to_owned());
+        let min_isr = if nodes == 1 { "1" } else { "2" };
+        let configs = [("flush.messages", "1"), ("min.insync.replicas", min_isr)];
         let workload = cluster.start_workload(WorkloadSettings {
             topic: TOPIC.into(),
             partitions: PARTITIONS,
             replication_factor: i16::try_from(nodes).expect("a small number"),
-            configs: configs.iter().map(own).collect(),
+            configs: configs.iter().map(to_owned).collect(),
             padding_bytes_max,
             ..WorkloadSettings::default()
         });
@@ -82,12 +81,12 @@ impl Fixture {
     }
 
     fn wait_for_acks(&mut self, records: usize) {
-        let wanted = self.workload.acknowledged() + records;
+        let target = self.workload.acknowledged() + records;
         let workload = self.workload.clone();
         let has_progressed = self
             .cluster
             .simulation
-            .run_until(LIMIT, |_| workload.acknowledged() >= wanted);
+            .run_until(TIMEOUT, |_| workload.acknowledged() >= target);
         let errors = workload.observed().errors;
         assert!(has_progressed, "seed {}: stuck, {errors:?}", self.seed);
     }
@@ -152,8 +151,8 @@ impl Fixture {
         for _ in 0..100 {
             let partitions = self.partitions(via);
             let mut partitions = partitions.iter();
-            let found = partitions.find(|found| found.partition_index == partition);
-            if let Some(leader) = found.and_then(|found| usize::try_from(found.leader_id).ok()) {
+            let entry = partitions.find(|entry| entry.partition_index == partition);
+            if let Some(leader) = entry.and_then(|entry| usize::try_from(entry.leader_id).ok()) {
                 return leader - 1;
             }
             self.cluster.simulation.run_for(Duration::from_millis(50));
@@ -166,7 +165,7 @@ impl Fixture {
         let via = (member + 1) % self.nodes;
         let partitions = self.partitions(via);
         let leads =
-            |found: &&MetadataResponsePartition| usize::try_from(found.leader_id) == Ok(member + 1);
+            |entry: &&MetadataResponsePartition| usize::try_from(entry.leader_id) == Ok(member + 1);
         partitions.iter().filter(leads).count()
     }
 
@@ -202,7 +201,7 @@ impl Fixture {
         let read = self
             .cluster
             .simulation
-            .run_until(LIMIT * 2, |_| workload.has_read_all());
+            .run_until(TIMEOUT * 2, |_| workload.has_read_all());
         let observed = workload.observed();
         assert!(
             read,
@@ -225,17 +224,17 @@ impl Fixture {
 
 /// Returns a message for each log that contains an invalid batch.
 fn find_corrupt_logs(logs: &Logs) -> Vec<String> {
-    let mut broken = Vec::new();
+    let mut problems = Vec::new();
     for ((partition, member), log) in logs {
-        let whole = |batch: Result<Batch, _>| batch.and_then(|batch| batch.verify_crc());
+        let verify = |batch: Result<Batch, _>| batch.and_then(|batch| batch.verify_crc());
         if let Some(error) = Batch::split_lenient(log.clone())
-            .map(whole)
+            .map(verify)
             .find_map(Result::err)
         {
-            broken.push(format!("partition {partition} of node {member}: {error}"));
+            problems.push(format!("partition {partition} of node {member}: {error}"));
         }
     }
-    broken
+    problems
 }
 
 /// With this interval, a scrub pass takes two seconds.
@@ -336,7 +335,7 @@ fn sole_replica_fails_only_reads_of_corrupt_offsets() {
         }
         // Writes continue, and a restart truncates nothing.
         fixture.wait_for_acks(50);
-        assert!(fixture.cluster.stop(0, LIMIT));
+        assert!(fixture.cluster.stop(0, TIMEOUT));
         fixture.cluster.start(0).expect("the node starts");
         fixture.wait_for_acks(50);
         assert_eq!(
@@ -368,17 +367,17 @@ fn full_disk_keeps_reserve_for_metadata_and_deletion() {
                 .exited(fixture.cluster.process(0)),
             None
         );
-        let left = disk
+        let free_bytes = disk
             .usage(Path::new("/data"))
             .expect("disk usage is available")
             .available;
         assert!(
-            (60_000..space).contains(&left),
-            "seed {seed}: {left} bytes are left of the reserve"
+            (60_000..space).contains(&free_bytes),
+            "seed {seed}: {free_bytes} bytes are left of the reserve"
         );
         // Metadata changes, including topic deletion, still succeed.
-        let made = try_create_topic(&mut fixture.cluster, 0, "other");
-        assert_eq!(made, 0);
+        let error_code = try_create_topic(&mut fixture.cluster, 0, "other");
+        assert_eq!(error_code, 0);
         let deleted = send_request(&mut fixture.cluster, 0, 6, &delete_topic_request("other"));
         assert_eq!(deleted.responses[0].error_code, 0);
         disk.set_free_space(1 << 30);
@@ -400,8 +399,8 @@ fn voter_with_full_disk_keeps_running_and_catches_up() {
         let active = (0..3).find(is_active).expect("an active controller");
         let full = (active + 1) % 3;
         fixture.disk(full).set_free_space(0);
-        let made = try_create_topic(&mut fixture.cluster, active, "other");
-        assert_eq!(made, 0, "seed {seed}");
+        let error_code = try_create_topic(&mut fixture.cluster, active, "other");
+        assert_eq!(error_code, 0, "seed {seed}");
         fixture.cluster.simulation.run_for(Duration::from_secs(5));
         let process = fixture.cluster.process(full);
         assert_eq!(
@@ -412,12 +411,12 @@ fn voter_with_full_disk_keeps_running_and_catches_up() {
 
         fixture.disk(full).set_free_space(1 << 30);
         fixture.wait_for_acks(100);
-        let knows = |cluster: &Cluster| {
+        let is_caught_up = |cluster: &Cluster| {
             let newest = cluster.controller(active).map(|it| it.position());
             cluster.controller(full).map(|it| it.position()) == newest
         };
         fixture.cluster.simulation.run_for(Duration::from_secs(2));
-        assert!(knows(&fixture.cluster), "seed {seed}");
+        assert!(is_caught_up(&fixture.cluster), "seed {seed}");
         fixture.verify();
     }
 }
@@ -500,13 +499,3 @@ fn slow_leader_stays_leader_if_no_replica_can_replace_it() {
         fixture.verify();
     }
 }
-// RENAME all few default_count
-// RENAME all own to_owned
-// RENAME all wanted target
-// RENAME all min min_isr
-// RENAME all found entry
-// RENAME all broken problems
-// RENAME all whole verify
-// RENAME all made error_code
-// RENAME all knows is_caught_up
-// RENAME all left free_bytes

@@ -8,8 +8,7 @@ use environment::{Disk, OpenMode};
 use environment_sim::{DiskDelay, SimulationSettings};
 use simulator::{Cluster, ClusterSettings, WorkloadSettings};
 
-// RENAME LIMIT TIMEOUT
-const LIMIT: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The partition directory is renamed before the flush reaches it.
 #[test]
@@ -35,7 +34,7 @@ fn topic_deletion_during_first_flush_does_not_stop_broker() {
         flush: Duration::from_secs(1),
     };
     cluster.simulation.set_disk_delay(process, delay);
-    let is_written = cluster.simulation.run_until(LIMIT, |simulation| {
+    let is_written = cluster.simulation.run_until(TIMEOUT, |simulation| {
         let is_written = |partition| {
             let log = format!("/data/events-{partition}/00000000000000000000.log");
             let file = simulation

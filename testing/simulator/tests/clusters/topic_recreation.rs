@@ -49,7 +49,7 @@ fn recreated_topic_never_inherits_old_records() {
         disk.sync_dir(Path::new(DATA)).expect("flushed");
         let mut builder = BatchBuilder::new(Offset(0));
         builder.append(NOW.wall, None, Some(b"first"), &[]);
-        let batch = Batch::first(&builder.build()).expect("a batch");
+        let batch = Batch::parse_first(&builder.build()).expect("a batch");
         let batches = [LeaderBatch::trusted(&batch)];
         log.append_as_leader(&batches, LeaderEpoch(0), NOW)
             .expect("there is space");

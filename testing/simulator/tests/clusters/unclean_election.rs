@@ -24,8 +24,7 @@ use types::PartitionIndex;
 const NODES: usize = 5;
 const TOPIC: &str = "events";
 
-// RENAME cluster start_cluster
-fn cluster(seed: u64, unclean: &str, properties: &str) -> (Cluster, Arc<Workload>) {
+fn start_cluster(seed: u64, unclean: &str, properties: &str) -> (Cluster, Arc<Workload>) {
     let simulation = SimulationSettings {
         seed,
         ..SimulationSettings::default()
@@ -42,12 +41,12 @@ fn cluster(seed: u64, unclean: &str, properties: &str) -> (Cluster, Arc<Workload
         ("min.insync.replicas", "1"),
         ("unclean.leader.election.enable", unclean),
     ];
-    let own = |(key, value): &(&str, &str)| ((*key).to_owned(), (*value).to_owned());
+    let to_owned = |(key, value): &(&str, &str)| ((*key).to_owned(), (*value).to_owned());
     let workload = cluster.start_workload(WorkloadSettings {
         topic: TOPIC.into(),
         partitions: 1,
         replication_factor: 3,
-        configs: configs.iter().map(own).collect(),
+        configs: configs.iter().map(to_owned).collect(),
         ..WorkloadSettings::default()
     });
     (cluster, workload)
@@ -61,28 +60,29 @@ fn partition(cluster: &Cluster) -> Option<PartitionRegistration> {
     Some((**registered).clone())
 }
 
-// RENAME local wanted condition
 fn wait_for_partition(
     cluster: &mut Cluster,
-    what: &str,
-    wanted: impl Fn(&PartitionRegistration) -> bool,
+    description: &str,
+    condition: impl Fn(&PartitionRegistration) -> bool,
 ) {
     for _ in 0..6_000 {
-        if partition(cluster).is_some_and(|it| wanted(&it)) {
+        if partition(cluster).is_some_and(|it| condition(&it)) {
             return;
         }
         cluster.simulation.run_for(Duration::from_millis(10));
     }
-    panic!("timed out waiting for {what}, {:?}", partition(cluster));
+    panic!(
+        "timed out waiting for {description}, {:?}",
+        partition(cluster)
+    );
 }
 
-// RENAME local wanted target
 fn wait_for_acks(cluster: &mut Cluster, workload: &Workload, records: usize) {
-    let wanted = workload.acknowledged() + records;
+    let target = workload.acknowledged() + records;
     let limit = Duration::from_secs(60);
     let has_progressed = cluster
         .simulation
-        .run_until(limit, |_| workload.acknowledged() >= wanted);
+        .run_until(limit, |_| workload.acknowledged() >= target);
     assert!(has_progressed, "stuck, {:?}", workload.observed().errors);
 }
 
@@ -146,14 +146,14 @@ fn describe_losses(cluster: &mut Cluster, member: usize) -> Vec<String> {
 #[test]
 fn former_leader_reports_records_lost_in_unclean_election() {
     for seed in 0..5 {
-        let (mut cluster, workload) = cluster(seed, "true", "");
-        let (old, _) = fail_leader_ahead_of_followers(&mut cluster, &workload);
+        let (mut cluster, workload) = start_cluster(seed, "true", "");
+        let (old_leader, _) = fail_leader_ahead_of_followers(&mut cluster, &workload);
         wait_for_partition(&mut cluster, "another leader", |it| {
-            it.has_leader() && it.leader.0 != i32::try_from(old).expect("a small number") + 1
+            it.has_leader() && it.leader.0 != i32::try_from(old_leader).expect("a small number") + 1
         });
         let reported = workload.observed().acknowledged;
         wait_for_acks(&mut cluster, &workload, 30);
-        cluster.start(old).expect("the node starts");
+        cluster.start(old_leader).expect("the node starts");
         wait_for_partition(&mut cluster, "a full ISR again", |it| it.in_sync.len() == 3);
         assert_eq!(
             partition(&cluster).map(|it| it.leader_recovery_state),
@@ -170,11 +170,11 @@ fn former_leader_reports_records_lost_in_unclean_election() {
         let last_read = workload.observed().final_read;
         let lost: BTreeSet<i64> = reported
             .iter()
-            .filter(|(place, value)| last_read.get(place) != Some(value))
+            .filter(|(key, value)| last_read.get(key) != Some(value))
             .map(|((_, offset), _)| *offset)
             .collect();
         assert!(!lost.is_empty(), "seed {seed}: nothing was lost");
-        let losses = cluster.broker(old).expect("a running node").losses();
+        let losses = cluster.broker(old_leader).expect("a running node").losses();
         assert!(
             losses.iter().all(|loss| loss.is_unclean),
             "seed {seed}: {losses:?}"
@@ -191,23 +191,34 @@ fn former_leader_reports_records_lost_in_unclean_election() {
         assert_eq!(records, reported.len() as u64);
         assert!(losses.iter().all(|loss| loss.extent.bytes > 0));
         let reported: Vec<String> = losses.iter().map(ToString::to_string).collect();
-        assert_eq!(describe_losses(&mut cluster, old), reported, "seed {seed}");
-        cluster.crash(old, Crash::Process);
+        assert_eq!(
+            describe_losses(&mut cluster, old_leader),
+            reported,
+            "seed {seed}"
+        );
+        cluster.crash(old_leader, Crash::Process);
         wait_for_partition(&mut cluster, "the old leader to leave the ISR", |it| {
             it.in_sync.len() == 2
         });
-        cluster.start(old).expect("the node starts");
+        cluster.start(old_leader).expect("the node starts");
         wait_for_partition(&mut cluster, "a full ISR after the restart", |it| {
             it.in_sync.len() == 3
         });
-        assert_eq!(describe_losses(&mut cluster, old), reported, "seed {seed}");
-        assert_eq!(differences(&cluster, &workload), [""; 0], "seed {seed}");
+        assert_eq!(
+            describe_losses(&mut cluster, old_leader),
+            reported,
+            "seed {seed}"
+        );
+        assert_eq!(
+            replica_differences(&cluster, &workload),
+            [""; 0],
+            "seed {seed}"
+        );
     }
 }
 
 /// Returns the differences between the replicas below the high watermark.
-// RENAME differences replica_differences
-fn differences(cluster: &Cluster, workload: &Workload) -> Vec<String> {
+fn replica_differences(cluster: &Cluster, workload: &Workload) -> Vec<String> {
     let mut logs = Logs::new();
     for member in 0..NODES {
         let log = cluster.log_on_disk(member, TOPIC, 0);
@@ -217,27 +228,27 @@ fn differences(cluster: &Cluster, workload: &Workload) -> Vec<String> {
 }
 
 /// Runs until `condition` holds, in steps shorter than any round trip so that it stops immediately.
-fn step_until(cluster: &mut Cluster, what: &str, holds: impl Fn(&Cluster) -> bool) {
+fn step_until(cluster: &mut Cluster, description: &str, condition: impl Fn(&Cluster) -> bool) {
     for _ in 0..1_000_000 {
-        if holds(cluster) {
+        if condition(cluster) {
             return;
         }
         cluster.simulation.run_for(Duration::from_micros(20));
     }
-    panic!("timed out waiting for {what}");
+    panic!("timed out waiting for {description}");
 }
 
 /// The replicas have no record in common, so the former leader deletes its whole log. It then has
 /// no space to create a new first segment.
 #[test]
 fn follower_copies_whole_log_after_truncation_on_full_disk() {
-    let (mut cluster, workload) = cluster(0, "true", "");
+    let (mut cluster, workload) = start_cluster(0, "true", "");
     step_until(&mut cluster, "the topic", |it| partition(it).is_some());
-    let (old, _) = fail_leader_without_waiting_for_isr(&mut cluster, &workload);
+    let (old_leader, _) = fail_leader_without_waiting_for_isr(&mut cluster, &workload);
     wait_for_acks(&mut cluster, &workload, 200);
-    cluster.start(old).expect("the node starts");
+    cluster.start(old_leader).expect("the node starts");
     step_until(&mut cluster, "the replica", |it| {
-        it.broker(old)
+        it.broker(old_leader)
             .is_some_and(|broker| !broker.replica_views().is_empty())
     });
     let segment = PathBuf::from(format!("/data/{TOPIC}-0/{:020}.log", 0));
@@ -247,32 +258,34 @@ fn follower_copies_whole_log_after_truncation_on_full_disk() {
         error: ErrorKind::StorageFull,
         times: 1,
     };
-    cluster.simulation.inject(cluster.process(old), fault);
+    cluster
+        .simulation
+        .inject(cluster.process(old_leader), fault);
     step_until(&mut cluster, "the truncation", |it| {
-        !it.simulation.disk(it.process(old)).exists(&segment)
+        !it.simulation.disk(it.process(old_leader)).exists(&segment)
     });
     // Any topic change makes the follower reread its fetch position.
-    enable_topic_setting(&mut cluster, old, "preallocate");
+    enable_topic_setting(&mut cluster, old_leader, "preallocate");
     wait_for_partition(&mut cluster, "a full ISR", |it| it.in_sync.len() == 3);
     workload.read_back();
     let limit = Duration::from_secs(60);
     let simulation = &mut cluster.simulation;
     assert!(simulation.run_until(limit, |_| workload.has_read_all()));
     simulation.run_for(Duration::from_secs(2));
-    assert_eq!(differences(&cluster, &workload), [""; 0]);
+    assert_eq!(replica_differences(&cluster, &workload), [""; 0]);
 }
 
 #[test]
 fn partition_stays_offline_and_loses_nothing_without_unclean_election() {
     for seed in 0..5 {
-        let (mut cluster, workload) = cluster(seed, "false", "");
-        let (old, followers) = fail_leader_ahead_of_followers(&mut cluster, &workload);
+        let (mut cluster, workload) = start_cluster(seed, "false", "");
+        let (old_leader, followers) = fail_leader_ahead_of_followers(&mut cluster, &workload);
         wait_for_partition(&mut cluster, "no leader", |it| !it.has_leader());
         let before = workload.acknowledged();
         cluster.simulation.run_for(Duration::from_secs(20));
         assert_eq!(workload.acknowledged(), before, "seed {seed}");
         assert!(partition(&cluster).is_some_and(|it| !it.has_leader()));
-        cluster.start(old).expect("the node starts");
+        cluster.start(old_leader).expect("the node starts");
         wait_for_acks(&mut cluster, &workload, 30);
         wait_for_partition(&mut cluster, "a full ISR again", |it| it.in_sync.len() == 3);
         workload.read_back();
@@ -287,7 +300,7 @@ fn partition_stays_offline_and_loses_nothing_without_unclean_election() {
             [""; 0],
             "seed {seed}"
         );
-        for member in [old, followers[0], followers[1]] {
+        for member in [old_leader, followers[0], followers[1]] {
             assert_eq!(cluster.broker(member).expect("a running node").losses(), []);
         }
     }
@@ -313,9 +326,9 @@ fn enable_topic_setting(cluster: &mut Cluster, member: usize, key: &str) {
 
 #[test]
 fn enabling_unclean_election_takes_effect_at_next_check() {
-    for (interval_ms, is_soon) in [(2_000, true), (600_000, false)] {
+    for (interval_ms, is_elected) in [(2_000, true), (600_000, false)] {
         let property = format!("unclean.leader.election.interval.ms={interval_ms}\n");
-        let (mut cluster, workload) = cluster(3, "false", &property);
+        let (mut cluster, workload) = start_cluster(3, "false", &property);
         let (_, followers) = fail_leader_ahead_of_followers(&mut cluster, &workload);
         wait_for_partition(&mut cluster, "no leader", |it| !it.has_leader());
         // Unfencing a broker also triggers elections, so let that finish first.
@@ -323,12 +336,6 @@ fn enabling_unclean_election_takes_effect_at_next_check() {
         enable_topic_setting(&mut cluster, followers[0], "unclean.leader.election.enable");
         cluster.simulation.run_for(Duration::from_secs(10));
         let has_leader = partition(&cluster).map(|it| it.has_leader());
-        assert_eq!(has_leader, Some(is_soon), "{property}");
+        assert_eq!(has_leader, Some(is_elected), "{property}");
     }
 }
-// RENAME all own to_owned
-// RENAME all what description
-// RENAME all holds condition
-// RENAME all place key
-// RENAME all old old_leader
-// RENAME all is_soon is_elected

@@ -6,7 +6,7 @@ use std::time::Duration;
 use environment_sim::{Crash, DiskCopy, NetworkSettings, SimDisk, SimZookeeperSettings};
 use simulator::{Cluster, ClusterSettings};
 
-use crate::workload_fixture::{NODES, TOPIC, WorkloadFixture, member, seeds};
+use crate::workload_fixture::{NODES, TOPIC, WorkloadFixture, member_index, seeds};
 
 #[derive(Clone, Copy)]
 enum Store {
@@ -30,8 +30,13 @@ fn start_cluster(seed: u64, store: Store) -> WorkloadFixture {
 
 fn write_to_all_partitions(fixture: &mut WorkloadFixture) {
     let acknowledged = |fixture: &WorkloadFixture| {
-        let places = fixture.workload.observed().acknowledged;
-        [0, 1, 2].map(|partition| places.keys().filter(|it| it.0 == partition).count())
+        let acknowledged_records = fixture.workload.observed().acknowledged;
+        [0, 1, 2].map(|partition| {
+            acknowledged_records
+                .keys()
+                .filter(|it| it.0 == partition)
+                .count()
+        })
     };
     let before = acknowledged(fixture);
     for _ in 0..100 {
@@ -66,12 +71,11 @@ fn copy_disks(fixture: &WorkloadFixture) -> Vec<DiskCopy> {
 
 /// Simulates a power failure of all machines. Only the replica of partition 0 at index `survivor`
 /// keeps its latest records. Returns the leader, the complete follower and the other follower.
-// RENAME fail_power simulate_power_failure
-fn fail_power(fixture: &mut WorkloadFixture, keeper: usize) -> [usize; 3] {
+fn simulate_power_failure(fixture: &mut WorkloadFixture, survivor: usize) -> [usize; 3] {
     let partition = fixture.partition(0).expect("it exists");
     assert_eq!(partition.leader, partition.replicas[0]);
     let [leader, complete, other] =
-        [0, keeper, NODES - keeper].map(|it| member(partition.replicas[it]));
+        [0, survivor, NODES - survivor].map(|it| member_index(partition.replicas[it]));
     let older = copy_disks(fixture);
     write_to_all_partitions(fixture);
     for node in 0..NODES {
@@ -110,9 +114,9 @@ fn on_both_stores(test: impl Fn(WorkloadFixture)) {
 
 #[test]
 fn power_failure_loses_nothing_if_one_follower_kept_its_records() {
-    for keeper in [1, 2] {
+    for survivor in [1, 2] {
         on_both_stores(|mut fixture| {
-            let nodes = fail_power(&mut fixture, keeper);
+            let nodes = simulate_power_failure(&mut fixture, survivor);
             start_followers(&mut fixture, nodes);
             fixture.restart(nodes[0]);
             assert_nothing_lost(fixture);
@@ -123,7 +127,7 @@ fn power_failure_loses_nothing_if_one_follower_kept_its_records() {
 #[test]
 fn last_leader_with_empty_disk_is_not_elected() {
     on_both_stores(|mut fixture| {
-        let nodes = fail_power(&mut fixture, 2);
+        let nodes = simulate_power_failure(&mut fixture, 2);
         disk(&fixture, nodes[0]).wipe();
         start_followers(&mut fixture, nodes);
         fixture.restart(nodes[0]);
@@ -134,10 +138,10 @@ fn last_leader_with_empty_disk_is_not_elected() {
 #[test]
 fn recovery_with_missing_replica_survives_controller_restart() {
     on_both_stores(|mut fixture| {
-        let nodes @ [leader, complete, other] = fail_power(&mut fixture, 1);
+        let nodes @ [leader, complete, other] = simulate_power_failure(&mut fixture, 1);
         start_followers(&mut fixture, nodes);
         let waiting = fixture.partition(0).expect("it exists");
-        let is_last_leader = member(waiting.last_known_eligible_leaders[0]) == other;
+        let is_last_leader = member_index(waiting.last_known_eligible_leaders[0]) == other;
         let absent = if is_last_leader { leader } else { other };
         fixture.restart(leader);
         // Use steps shorter than a round trip, to stop the node before it can report its log state.
@@ -160,7 +164,7 @@ fn recovery_with_missing_replica_survives_controller_restart() {
         fixture.restart(controller);
         fixture.wait_for_partition("a leader", 0, |it| it.has_leader());
         let elected = fixture.partition(0).expect("it exists").leader;
-        assert_eq!(member(elected), complete, "seed {}", fixture.seed);
+        assert_eq!(member_index(elected), complete, "seed {}", fixture.seed);
         fixture.restart(absent);
         assert_nothing_lost(fixture);
     });
@@ -198,5 +202,3 @@ fn restoring_staggered_backups_keeps_newest_log() {
         }
     });
 }
-// RENAME all keeper survivor
-// RENAME all places acknowledged_records

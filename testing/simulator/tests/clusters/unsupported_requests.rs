@@ -14,8 +14,7 @@ use protocol::messages::sasl_handshake::SaslHandshakeRequest;
 use simulator::{Cluster, ClusterSettings};
 use types::Uuid;
 
-// RENAME cluster start_cluster
-fn cluster() -> Cluster {
+fn start_cluster() -> Cluster {
     let mut cluster = Cluster::new(&ClusterSettings {
         nodes: 1,
         properties: String::new(),
@@ -28,7 +27,7 @@ fn cluster() -> Cluster {
 
 #[test]
 fn unsupported_group_protocol_and_sasl_return_errors() {
-    let cluster = &mut cluster();
+    let cluster = &mut start_cluster();
     let response = send_request(cluster, 0, 1, &ConsumerGroupHeartbeatRequest::default());
     assert_eq!(response.error_code, ErrorCode::UnsupportedVersion.code());
     let message = response.error_message.expect("a remedy");
@@ -43,7 +42,7 @@ fn unsupported_group_protocol_and_sasl_return_errors() {
 
 #[test]
 fn api_versions_v3_omits_features_with_min_version_zero() {
-    let cluster = &mut cluster();
+    let cluster = &mut start_cluster();
     let request = ApiVersionsRequest {
         client_software_name: "test".into(),
         client_software_version: "1".into(),
@@ -79,14 +78,14 @@ fn unknown_topic_id_has_no_authorized_operations() {
         include_topic_authorized_operations: true,
         ..MetadataRequest::default()
     };
-    let topics = send_request(&mut cluster(), 0, 13, &request).topics;
-    let found = (topics[0].error_code, topics[0].topic_authorized_operations);
-    assert_eq!(found, (ErrorCode::UnknownTopicId.code(), i32::MIN));
+    let topics = send_request(&mut start_cluster(), 0, 13, &request).topics;
+    let actual = (topics[0].error_code, topics[0].topic_authorized_operations);
+    assert_eq!(actual, (ErrorCode::UnknownTopicId.code(), i32::MIN));
 }
 
 #[test]
 fn rejected_token_response_includes_owner_and_requester() {
-    let cluster = &mut cluster();
+    let cluster = &mut start_cluster();
     for (version, requester) in [(2, ""), (3, "ANONYMOUS")] {
         let response = send_request(
             cluster,
@@ -102,4 +101,3 @@ fn rejected_token_response_includes_owner_and_requester() {
         assert_eq!(response.token_requester_principal_name.as_str(), requester);
     }
 }
-// RENAME all found actual

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::workload_fixture::{NODES, WorkloadFixture, member, seeds};
+use crate::workload_fixture::{NODES, WorkloadFixture, member_index, seeds};
 use bytes::Bytes;
 use environment::Write;
 use environment_sim::{Crash, NetworkSettings, SimZookeeperSettings};
@@ -27,9 +27,9 @@ fn cluster_survives_crash_of_each_broker() {
         for victim in 0..NODES {
             fixture.cluster.crash(victim, Crash::Process);
             fixture.wait_for_acks(50, "with one node down");
-            let gone = BrokerId(i32::try_from(victim).expect("a small number") + 1);
+            let victim_id = BrokerId(i32::try_from(victim).expect("a small number") + 1);
             fixture.wait_for_partition("the crashed broker to leave the ISR", 0, |it| {
-                !it.in_sync.contains(&gone)
+                !it.in_sync.contains(&victim_id)
             });
             fixture.restart(victim);
             fixture.wait_for_partition("a full ISR again", 0, |it| it.in_sync.len() == NODES);
@@ -39,12 +39,12 @@ fn cluster_survives_crash_of_each_broker() {
 }
 
 /// Returns the settings for two listeners, one of which is `inter_broker_listener`.
-fn listeners(member: usize, between_brokers: &str) -> String {
+fn listeners(member: usize, inter_broker_listener: &str) -> String {
     let host = format!("n{}", member + 1);
     format!(
         "listeners=PLAINTEXT://{host}:9092,BROKER://{host}:9094\n\
          listener.security.protocol.map=PLAINTEXT:PLAINTEXT,BROKER:PLAINTEXT\n\
-         inter.broker.listener.name={between_brokers}\n"
+         inter.broker.listener.name={inter_broker_listener}\n"
     )
 }
 
@@ -76,15 +76,18 @@ fn killed_controller_is_replaced_long_before_session_expires() {
     for seed in seeds(10) {
         let mut fixture = start_cluster(seed);
         let victim = fixture.active_controller().expect("an active controller");
-        let began = fixture.cluster.simulation.now();
+        let start = fixture.cluster.simulation.now();
         fixture.cluster.crash(victim, Crash::Process);
-        let gone = BrokerId(i32::try_from(victim).expect("a small number") + 1);
+        let victim_id = BrokerId(i32::try_from(victim).expect("a small number") + 1);
         fixture.wait_for_partition("the crashed controller to leave the ISR", 0, |it| {
-            !it.in_sync.contains(&gone) && it.has_leader() && member(it.leader) != victim
+            !it.in_sync.contains(&victim_id) && it.has_leader() && member_index(it.leader) != victim
         });
-        let took = fixture.cluster.simulation.now().since(began);
+        let elapsed = fixture.cluster.simulation.now().since(start);
         // The bound allows for connection probes, an election, a snapshot and one commit.
-        assert!(took < Duration::from_millis(200), "seed {seed}: {took:?}");
+        assert!(
+            elapsed < Duration::from_millis(200),
+            "seed {seed}: {elapsed:?}"
+        );
         fixture.restart(victim);
         fixture.finish_without_violations();
     }
@@ -96,27 +99,30 @@ fn paused_controller_is_replaced_after_session_expires() {
         let mut fixture = start_cluster(seed);
         let victim = fixture.active_controller().expect("an active controller");
         let process = fixture.cluster.process(victim);
-        let began = fixture.cluster.simulation.now();
+        let start = fixture.cluster.simulation.now();
         fixture
             .cluster
             .simulation
             .pause(process, Duration::from_secs(30));
-        let gone = BrokerId(i32::try_from(victim).expect("a small number") + 1);
+        let victim_id = BrokerId(i32::try_from(victim).expect("a small number") + 1);
         for _ in 0..30_000 {
             fixture.cluster.simulation.run_for(Duration::from_millis(1));
             let others = (0..NODES).filter(|member| *member != victim);
             let fenced = |other: usize| {
                 let controller = fixture.cluster.controller(other).expect("a running node");
                 let image = controller.image();
-                controller.is_active() && image.broker(gone).is_some_and(|it| it.fenced)
+                controller.is_active() && image.broker(victim_id).is_some_and(|it| it.fenced)
             };
             if others.into_iter().any(fenced) {
                 break;
             }
         }
-        let took = fixture.cluster.simulation.now().since(began);
+        let elapsed = fixture.cluster.simulation.now().since(start);
         // The bound allows for the session timeout, one ZooKeeper tick and the failover itself.
-        assert!(took < Duration::from_millis(8_300), "seed {seed}: {took:?}");
+        assert!(
+            elapsed < Duration::from_millis(8_300),
+            "seed {seed}: {elapsed:?}"
+        );
         fixture.finish_without_violations();
     }
 }
@@ -128,7 +134,7 @@ fn writes_continue_while_zookeeper_has_no_quorum() {
         fixture
             .cluster
             .simulation
-            .with_zookeeper(|ensemble, now| ensemble.set_majority(now, false));
+            .with_zookeeper(|zookeeper, now| zookeeper.set_majority(now, false));
         fixture.wait_for_acks(50, "without a majority");
         fixture.cluster.simulation.run_for(Duration::from_secs(60));
         assert_eq!(
@@ -140,7 +146,7 @@ fn writes_continue_while_zookeeper_has_no_quorum() {
         fixture
             .cluster
             .simulation
-            .with_zookeeper(|ensemble, now| ensemble.set_majority(now, true));
+            .with_zookeeper(|zookeeper, now| zookeeper.set_majority(now, true));
         fixture.wait_for_partition("a full ISR", 0, |it| it.in_sync.len() == NODES);
         fixture.finish_without_violations();
     }
@@ -159,7 +165,7 @@ fn restored_zookeeper_has_no_controller_until_epoch_is_raised() {
             let written = fixture
                 .cluster
                 .simulation
-                .with_zookeeper(|ensemble, now| ensemble.write_as_operator(now, &[set]));
+                .with_zookeeper(|zookeeper, now| zookeeper.write_as_operator(now, &[set]));
             assert!(written.is_ok());
         };
         for member in 0..NODES {
@@ -181,8 +187,3 @@ fn restored_zookeeper_has_no_controller_until_epoch_is_raised() {
         fixture.finish_without_violations();
     }
 }
-// RENAME all gone victim_id
-// RENAME all took elapsed
-// RENAME all began start
-// RENAME all between_brokers inter_broker_listener
-// RENAME all ensemble zookeeper

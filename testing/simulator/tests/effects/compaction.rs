@@ -9,8 +9,7 @@ use crate::fixture::{ConfigSource, Fixture, START_TIME_MS, TOPIC};
 
 /// Enables compaction, and rolls a segment for each record that is a day newer than the previous
 /// one.
-// RENAME BASE BASE_PROPERTIES
-const BASE: &str = "log.cleanup.policy=compact\n\
+const BASE_PROPERTIES: &str = "log.cleanup.policy=compact\n\
                     log.roll.hours=23\n\
                     log.initial.task.delay.ms=100\n\
                     log.flush.scheduler.interval.ms=100\n";
@@ -39,19 +38,18 @@ const fn case(
 }
 
 impl Case {
-    // RENAME with with_properties
-    const fn with(mut self, others: &'static str) -> Self {
-        self.extra_properties = others;
+    const fn with_properties(mut self, properties: &'static str) -> Self {
+        self.extra_properties = properties;
         self
     }
 
     fn check(&self, sources: Vec<ConfigSource>) {
-        let soon = if self.key == "log.cleaner.backoff.ms" {
+        let backoff = if self.key == "log.cleaner.backoff.ms" {
             ""
         } else {
             SHORT_BACKOFF
         };
-        let properties = format!("{BASE}{soon}{}", self.extra_properties);
+        let properties = format!("{BASE_PROPERTIES}{backoff}{}", self.extra_properties);
         let mut fixture = Fixture::single_node(&properties, &ConfigSource::Unset);
         assert!(
             !(self.has_effect)(&mut fixture),
@@ -70,10 +68,12 @@ fn compaction_settings_apply_from_every_config_source() {
     let cases = [
         case("delete.retention.ms", "100", removes_tombstones),
         case("max.compaction.lag.ms", "3600000", cleans_active_segment)
-            .with("log.cleaner.min.cleanable.ratio=1\n"),
-        case("min.cleanable.dirty.ratio", "1", |fixture| !cleans(fixture)),
+            .with_properties("log.cleaner.min.cleanable.ratio=1\n"),
+        case("min.cleanable.dirty.ratio", "1", |fixture| {
+            !compacts_log(fixture)
+        }),
         case("min.compaction.lag.ms", "2592000000", |fixture| {
-            !cleans(fixture)
+            !compacts_log(fixture)
         }),
     ];
     for case in cases {
@@ -84,13 +84,15 @@ fn compaction_settings_apply_from_every_config_source() {
 #[test]
 fn log_cleaner_settings_apply_from_every_config_source() {
     let cases = [
-        case("log.cleaner.enable", "false", |fixture| !cleans(fixture)),
+        case("log.cleaner.enable", "false", |fixture| {
+            !compacts_log(fixture)
+        }),
         case("log.cleaner.backoff.ms", "100", |fixture| {
-            fixture.run(16_000);
-            cleans(fixture)
+            fixture.run_for_ms(16_000);
+            compacts_log(fixture)
         }),
         case("log.cleaner.io.max.bytes.per.second", "100", |fixture| {
-            !cleans(fixture)
+            !compacts_log(fixture)
         }),
         // The offset map holds only some of the eight keys, so cleaning stops once too little of
         // the log is dirty.
@@ -100,9 +102,9 @@ fn log_cleaner_settings_apply_from_every_config_source() {
         case("log.cleaner.io.buffer.load.factor", "0.3", |fixture| {
             cleaned_offset_of_eight_keys(fixture) < 6
         })
-        .with("log.cleaner.dedupe.buffer.size=96\n"),
+        .with_properties("log.cleaner.dedupe.buffer.size=96\n"),
         case("log.cleaner.threads", "2", cleans_two_topics_at_once)
-            .with("log.cleaner.io.max.bytes.per.second=100\n"),
+            .with_properties("log.cleaner.io.max.bytes.per.second=100\n"),
     ];
     for case in cases {
         case.check(ConfigSource::for_broker_setting(case.key, case.value));
@@ -118,8 +120,7 @@ fn write(fixture: &mut Fixture, topic: &str, days: i64, key: &str, value: Option
 }
 
 /// Returns the key of each stored record and whether it has a value.
-// RENAME keys stored_keys
-fn keys(fixture: &Fixture) -> Vec<(String, bool)> {
+fn stored_keys(fixture: &Fixture) -> Vec<(String, bool)> {
     let log = fixture.cluster.log_on_disk(0, TOPIC, 0);
     let log = log.expect("a readable disk").expect("a log");
     let batches = Batch::split_lenient(log).map(|batch| batch.expect("valid data"));
@@ -133,23 +134,21 @@ fn keys(fixture: &Fixture) -> Vec<(String, bool)> {
 
 /// Writes four versions of a key to four segments. Returns whether compaction promptly removes all
 /// but the last two. The last version is in the active segment.
-// RENAME cleans compacts_log
-fn cleans(fixture: &mut Fixture) -> bool {
-    versions_left(fixture) == 2
+fn compacts_log(fixture: &mut Fixture) -> bool {
+    count_versions_after_compaction(fixture) == 2
 }
 
 /// Like [`compacts_log`], but expects the overdue active segment to be rolled and compacted too.
 fn cleans_active_segment(fixture: &mut Fixture) -> bool {
-    versions_left(fixture) == 1
+    count_versions_after_compaction(fixture) == 1
 }
 
-// RENAME versions_left count_versions_after_compaction
-fn versions_left(fixture: &mut Fixture) -> usize {
+fn count_versions_after_compaction(fixture: &mut Fixture) -> usize {
     for days in -4..0 {
         write(fixture, TOPIC, days, "key", Some(&[b'.'; 1000]));
     }
-    fixture.run(5000);
-    keys(fixture).len()
+    fixture.run_for_ms(5000);
+    stored_keys(fixture).len()
 }
 
 fn removes_tombstones(fixture: &mut Fixture) -> bool {
@@ -158,11 +157,11 @@ fn removes_tombstones(fixture: &mut Fixture) -> bool {
     for days in -7..-4 {
         write(fixture, TOPIC, days, "key", Some(&[b'.'; 1000]));
     }
-    fixture.run(3000);
-    assert!(!keys(fixture).contains(&("gone".into(), true)));
+    fixture.run_for_ms(3000);
+    assert!(!stored_keys(fixture).contains(&("gone".into(), true)));
     // The next pass removes the tombstone if it has expired.
-    cleans(fixture);
-    !keys(fixture).contains(&("gone".into(), false))
+    compacts_log(fixture);
+    !stored_keys(fixture).contains(&("gone".into(), false))
 }
 
 /// Writes eight keys to eight segments. Returns the cleaner's checkpoint offset after five seconds.
@@ -170,7 +169,7 @@ fn cleaned_offset_of_eight_keys(fixture: &mut Fixture) -> i64 {
     for days in -8..0 {
         write(fixture, TOPIC, days, &days.to_string(), Some(&[b'.'; 1000]));
     }
-    fixture.run(5000);
+    fixture.run_for_ms(5000);
     let path = Path::new("/data/cleaner-offset-checkpoint");
     let cleaned = |content: &[u8]| {
         let text = String::from_utf8_lossy(content).into_owned();
@@ -188,20 +187,16 @@ fn cleans_two_topics_at_once(fixture: &mut Fixture) -> bool {
         }
     }
     // A throttled cleaner keeps its `.cleaned` file for a long time.
-    let mut most = 0;
+    let mut max_concurrent = 0;
     for _ in 0..60 {
-        fixture.run(3000);
+        fixture.run_for_ms(3000);
         let is_cleaned = |topic: &&str| {
-            let folder = format!("/data/{topic}-0");
-            let files = fixture.disk().files_below(Path::new(&folder));
+            let dir = format!("/data/{topic}-0");
+            let files = fixture.disk().files_below(Path::new(&dir));
             files.iter().any(|path| path.ends_with(".log.cleaned"))
         };
         let topics = [TOPIC, "second"].into_iter();
-        most = most.max(topics.filter(is_cleaned).count());
+        max_concurrent = max_concurrent.max(topics.filter(is_cleaned).count());
     }
-    most == 2
+    max_concurrent == 2
 }
-// RENAME all others properties
-// RENAME all soon backoff
-// RENAME all folder dir
-// RENAME all most max_concurrent

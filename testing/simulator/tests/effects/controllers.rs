@@ -12,8 +12,7 @@ use types::{BrokerId, Uuid};
 
 use crate::fixture::{ConfigSource, Fixture, Layout};
 
-// RENAME METADATA METADATA_DIR
-const METADATA: &str = "/data/__cluster_metadata-0";
+const METADATA_DIR: &str = "/data/__cluster_metadata-0";
 
 /// Runs until the condition holds and returns the elapsed milliseconds. Panics after a minute.
 fn run_until(fixture: &mut Fixture, condition: impl Fn(&Fixture) -> bool) -> u64 {
@@ -21,7 +20,7 @@ fn run_until(fixture: &mut Fixture, condition: impl Fn(&Fixture) -> bool) -> u64
         if condition(fixture) {
             return waited * 10;
         }
-        fixture.run(10);
+        fixture.run_for_ms(10);
     }
     panic!("the condition was not met within a minute");
 }
@@ -30,7 +29,7 @@ fn run_until(fixture: &mut Fixture, condition: impl Fn(&Fixture) -> bool) -> u64
 fn unresponsive_active_controller_is_replaced_after_fetch_timeout() {
     let failover_ms = |line: &str| {
         let mut fixture = Fixture::running(Layout::Combined(3), line);
-        fixture.run(2000);
+        fixture.run_for_ms(2000);
         let old = fixture.active_controller().expect("an active controller");
         let process = fixture.cluster.process(old);
         fixture
@@ -58,85 +57,93 @@ fn unresponsive_active_controller_is_replaced_after_fetch_timeout() {
 fn candidate_retries_after_election_timeout_if_no_voter_responds() {
     let count_attempts = |line: &str| {
         // Prevents retries within one election.
-        let once = "controller.quorum.retry.backoff.ms=60000\n";
-        let mut fixture = Fixture::running(Layout::Combined(3), &format!("{once}{line}"));
-        fixture.run(2000);
-        for gone in [1, 2] {
-            fixture.cluster.crash(gone, Crash::Process);
+        let no_retries = "controller.quorum.retry.backoff.ms=60000\n";
+        let mut fixture = Fixture::running(Layout::Combined(3), &format!("{no_retries}{line}"));
+        fixture.run_for_ms(2000);
+        for member in [1, 2] {
+            fixture.cluster.crash(member, Crash::Process);
         }
         fixture.count_events(30_000, &["n1/controller dials"])
     };
-    let (by_default, rarely) = (
+    let (by_default, with_setting) = (
         count_attempts(""),
         count_attempts("controller.quorum.election.timeout.ms=10000\n"),
     );
-    assert!(rarely * 3 < by_default, "{by_default}, {rarely}");
+    assert!(
+        with_setting * 3 < by_default,
+        "{by_default}, {with_setting}"
+    );
 }
 
 #[test]
 fn election_backoff_max_is_read_from_config() {
-    let longest = |line: &str| {
+    let backoff_max_ms = |line: &str| {
         let properties = Properties::parse(line).expect("well formed");
         let config = BrokerConfig::from_properties(&properties, "box");
-        let none = ControllerSettings::new(
+        let defaults = ControllerSettings::new(
             BrokerId(1),
             BTreeMap::new(),
             PathBuf::new(),
             Uuid::ZERO,
             String::new(),
         );
-        let settings = node::controller_settings(&config.expect("accepted").0, none);
+        let settings = node::controller_settings(&config.expect("accepted").0, defaults);
         settings.quorum_election_backoff_max.as_millis()
     };
-    assert_eq!(longest(""), 1000);
-    assert_eq!(longest("controller.quorum.election.backoff.max.ms=70"), 70);
+    assert_eq!(backoff_max_ms(""), 1000);
+    assert_eq!(
+        backoff_max_ms("controller.quorum.election.backoff.max.ms=70"),
+        70
+    );
 }
 
 #[test]
 fn controller_backs_off_before_reconnecting_to_voter() {
-    let dials = |line: &str| {
+    let count_connection_attempts = |line: &str| {
         let mut fixture = Fixture::running(Layout::Combined(3), line);
-        fixture.run(2000);
-        for gone in [1, 2] {
-            fixture.cluster.crash(gone, Crash::Process);
+        fixture.run_for_ms(2000);
+        for member in [1, 2] {
+            fixture.cluster.crash(member, Crash::Process);
         }
         fixture.count_events(10_000, &["n1/controller dials"])
     };
-    let (by_default, rarely) = (
-        dials(""),
-        dials("controller.quorum.retry.backoff.ms=3000\n"),
+    let (by_default, with_setting) = (
+        count_connection_attempts(""),
+        count_connection_attempts("controller.quorum.retry.backoff.ms=3000\n"),
     );
-    assert!(rarely * 3 < by_default, "{by_default}, {rarely}");
+    assert!(
+        with_setting * 3 < by_default,
+        "{by_default}, {with_setting}"
+    );
 }
 
 /// Creates topics for ten seconds, and returns the number of metadata log files with the given
 /// suffix.
-// RENAME metadata_files count_metadata_files
-fn metadata_files(line: &str, suffix: &str) -> usize {
+fn count_metadata_files(line: &str, suffix: &str) -> usize {
     let mut fixture = Fixture::running(Layout::Combined(1), line);
     for number in 0..20 {
         fixture.create_topic(&format!("topic-{number}"), 1, &[]);
-        fixture.run(500);
+        fixture.run_for_ms(500);
     }
-    let files = fixture.disk().files_below(Path::new(METADATA));
+    let files = fixture.disk().files_below(Path::new(METADATA_DIR));
     files.iter().filter(|path| path.ends_with(suffix)).count()
 }
 
 #[test]
 fn metadata_snapshot_is_triggered_by_size_or_time() {
-    assert_eq!(metadata_files("", ".checkpoint"), 0);
+    assert_eq!(count_metadata_files("", ".checkpoint"), 0);
     for line in [
         "metadata.log.max.record.bytes.between.snapshots=1000\n",
         "metadata.log.max.snapshot.interval.ms=3000\n",
     ] {
-        assert!(metadata_files(line, ".checkpoint") > 0, "{line}");
+        assert!(count_metadata_files(line, ".checkpoint") > 0, "{line}");
     }
 }
 
 #[test]
 fn metadata_segment_rolls_by_time_or_size() {
-    assert_eq!(metadata_files("", ".log"), 1);
-    assert!(metadata_files("metadata.log.segment.ms=1000\n", ".log") > 1);
+    assert_eq!(count_metadata_files("", ".log"), 1);
+    assert!(count_metadata_files("metadata.log.segment.ms=1000\n", ".log") > 1);
 
     // Writes 9 MB of metadata, with snapshots disabled so that no segment is deleted.
     let no_snapshots = "metadata.log.max.record.bytes.between.snapshots=1000000000\n";
@@ -149,7 +156,7 @@ fn metadata_segment_rolls_by_time_or_size() {
                 value.clone(),
             ));
         }
-        let files = fixture.disk().files_below(Path::new(METADATA));
+        let files = fixture.disk().files_below(Path::new(METADATA_DIR));
         let logs = files.iter().filter(|path| path.ends_with(".log"));
         assert_eq!(logs.count(), segments, "{line}");
     }
@@ -162,10 +169,9 @@ enum Failure {
 }
 
 /// Crashes or pauses a broker, and returns the milliseconds until it is fenced.
-// RENAME fenced_after millis_until_fenced
-fn fenced_after(layout: Layout, lines: &str, failure: Failure) -> u64 {
+fn millis_until_fenced(layout: Layout, lines: &str, failure: Failure) -> u64 {
     let mut fixture = Fixture::running(layout, lines);
-    fixture.run(2000);
+    fixture.run_for_ms(2000);
     let active = fixture.active_controller().expect("an active controller");
     let brokers = fixture.first_broker..fixture.cluster.len();
     let victim = brokers
@@ -193,18 +199,24 @@ fn fenced_after(layout: Layout, lines: &str, failure: Failure) -> u64 {
 #[test]
 fn fencing_waits_for_session_timeout_unless_broker_was_killed() {
     for layout in [Layout::Separate(2), Layout::Combined(3)] {
-        let silent = fenced_after(layout, "", Failure::Pause);
-        assert!((2000..4000).contains(&silent), "{layout:?}: {silent}");
+        let paused_ms = millis_until_fenced(layout, "", Failure::Pause);
+        assert!((2000..4000).contains(&paused_ms), "{layout:?}: {paused_ms}");
         let session = "broker.session.timeout.ms=9000\n";
-        let silent = fenced_after(layout, session, Failure::Pause);
-        assert!((8000..10_000).contains(&silent), "{layout:?}: {silent}");
+        let paused_ms = millis_until_fenced(layout, session, Failure::Pause);
         assert!(
-            fenced_after(layout, session, Failure::Crash) < 1000,
+            (8000..10_000).contains(&paused_ms),
+            "{layout:?}: {paused_ms}"
+        );
+        assert!(
+            millis_until_fenced(layout, session, Failure::Crash) < 1000,
             "{layout:?}"
         );
         let no_early_fencing = format!("{session}highwater.fence.on.refused=false\n");
-        let dead = fenced_after(layout, &no_early_fencing, Failure::Crash);
-        assert!((8000..10_000).contains(&dead), "{layout:?}: {dead}");
+        let killed_ms = millis_until_fenced(layout, &no_early_fencing, Failure::Crash);
+        assert!(
+            (8000..10_000).contains(&killed_ms),
+            "{layout:?}: {killed_ms}"
+        );
     }
 }
 
@@ -213,18 +225,17 @@ fn broker_sends_heartbeats_at_configured_interval() {
     for (line, expected) in [("", 20), ("broker.heartbeat.interval.ms=1000\n", 10)] {
         let mut fixture =
             Fixture::with_replicas(Layout::Separate(1), 1, line, &ConfigSource::Unset);
-        fixture.run(2000);
-        let before = fixture.recorded.requests::<BrokerHeartbeatRequest>(0).len();
-        fixture.run(10_000);
-        let sent = fixture.recorded.requests::<BrokerHeartbeatRequest>(0).len() - before;
+        fixture.run_for_ms(2000);
+        let before = fixture
+            .observations
+            .requests::<BrokerHeartbeatRequest>(0)
+            .len();
+        fixture.run_for_ms(10_000);
+        let sent = fixture
+            .observations
+            .requests::<BrokerHeartbeatRequest>(0)
+            .len()
+            - before;
         assert!(sent.abs_diff(expected) <= 2, "{line}: {sent}");
     }
 }
-// RENAME all gone member
-// RENAME all rarely with_setting
-// RENAME all once no_retries
-// RENAME all none defaults
-// RENAME all longest backoff_max_ms
-// RENAME all dials count_connection_attempts
-// RENAME all silent paused_ms
-// RENAME all dead killed_ms

@@ -10,7 +10,7 @@ use protocol::messages::alter_partition_reassignments::{
 use records::BatchBuilder;
 use types::{Offset, ProducerEpoch, ProducerId, Timestamp};
 
-use crate::fixture::{ConfigSource, Fixture, Layout, START_TIME_MS, TOPIC, record};
+use crate::fixture::{ConfigSource, Fixture, Layout, START_TIME_MS, TOPIC, single_record_batch};
 use crate::test_client::{delete_topic_request, single_batch_fetch};
 
 /// Runs the retention check every 100 ms, starting right after startup.
@@ -28,15 +28,17 @@ fn producer_id_expiration_applies_from_every_config_source() {
             .map(|source| (source, 0)),
     );
     for (source, error) in sources {
-        let stamped = "log.message.timestamp.type=LogAppendTime\n";
-        let mut fixture =
-            Fixture::single_node(&format!("{FREQUENT_RETENTION_CHECKS}{stamped}"), &source);
+        let log_append_time = "log.message.timestamp.type=LogAppendTime\n";
+        let mut fixture = Fixture::single_node(
+            &format!("{FREQUENT_RETENTION_CHECKS}{log_append_time}"),
+            &source,
+        );
         let mut write = |sequence| {
             let builder = BatchBuilder::new(Offset::ZERO);
             let mut builder = builder.producer(ProducerId(7), ProducerEpoch(0), sequence);
             builder.append(Timestamp(START_TIME_MS), Some(b"key"), Some(b"value"), &[]);
             let response = fixture.produce(TOPIC, builder.build());
-            fixture.run(5000);
+            fixture.run_for_ms(5000);
             response.error_code
         };
         assert_eq!(write(0), 0);
@@ -52,17 +54,17 @@ fn can_fetch(fixture: &mut Fixture) -> bool {
 
 #[test]
 fn scrubber_uses_configured_interval_and_rate() {
-    let often = "highwater.scrub.interval.ms=4000\n";
-    let slowly = "highwater.scrub.interval.ms=4000\nhighwater.scrub.bytes.per.second=1\n";
-    for (lines, is_found) in [("", false), (often, true), (slowly, false)] {
+    let short_interval = "highwater.scrub.interval.ms=4000\n";
+    let low_rate = "highwater.scrub.interval.ms=4000\nhighwater.scrub.bytes.per.second=1\n";
+    for (lines, is_found) in [("", false), (short_interval, true), (low_rate, false)] {
         let flushed = format!("log.flush.interval.messages=1\n{lines}");
         let mut fixture = Fixture::single_node(&flushed, &ConfigSource::Unset);
         assert!(fixture.write(0, 100_000) && fixture.write(0, 10));
-        fixture.run(10_000);
+        fixture.run_for_ms(10_000);
         let log = format!("/data/{TOPIC}-0/00000000000000000000.log");
         let disk = fixture.disk();
         disk.flip_bit(Path::new(&log), 1000, 0).expect("a byte");
-        fixture.run(10_000);
+        fixture.run_for_ms(10_000);
         assert_eq!(can_fetch(&mut fixture), !is_found, "{lines}");
     }
 }
@@ -74,9 +76,9 @@ fn stray_log_is_kept_for_configured_retention() {
         let mut fixture =
             Fixture::with_replicas(Layout::Separate(2), 2, &lines, &ConfigSource::Unset);
         assert!(fixture.write(0, 10));
-        let away = fixture.first_broker + 1;
-        fixture.cluster.crash(away, Crash::Process);
-        fixture.run(5000);
+        let offline = fixture.first_broker + 1;
+        fixture.cluster.crash(offline, Crash::Process);
+        fixture.run_for_ms(5000);
         let request = AlterPartitionReassignmentsRequest {
             topics: vec![ReassignableTopic {
                 name: TOPIC.into(),
@@ -89,16 +91,16 @@ fn stray_log_is_kept_for_configured_retention() {
         };
         let response = fixture.send(0, &request);
         assert_eq!(response.responses[0].partitions[0].error_code, 0);
-        fixture.cluster.start(away).expect("the node restarts");
-        fixture.run(10_000);
-        let process = fixture.cluster.process(away);
+        fixture.cluster.start(offline).expect("the node restarts");
+        fixture.run_for_ms(10_000);
+        let process = fixture.cluster.process(offline);
         let files = fixture
             .cluster
             .simulation
             .disk(process)
             .files_below(Path::new("/data"));
-        let is_there = files.iter().any(|path| path.contains("-stray"));
-        assert_eq!(is_there, is_kept, "{line}: {files:?}");
+        let exists = files.iter().any(|path| path.contains("-stray"));
+        assert_eq!(exists, is_kept, "{line}: {files:?}");
     }
 }
 
@@ -109,13 +111,16 @@ fn open_log_files_stay_below_configured_limit() {
         for number in 0..150 {
             let name = format!("topic-{number}");
             fixture.create_topic(&name, 1, &[]);
-            let response = fixture.produce(&name, record(START_TIME_MS, b"value"));
+            let response = fixture.produce(&name, single_record_batch(START_TIME_MS, b"value"));
             assert_eq!(response.error_code, 0);
         }
         fixture.disk().open_files()
     };
-    let (by_default, few) = (open(""), open("highwater.open.files.max=64\n"));
-    assert!(by_default > 150 && few < 100, "{by_default}, {few}");
+    let (by_default, with_limit) = (open(""), open("highwater.open.files.max=64\n"));
+    assert!(
+        by_default > 150 && with_limit < 100,
+        "{by_default}, {with_limit}"
+    );
 }
 
 #[test]
@@ -127,19 +132,13 @@ fn deleted_topic_is_removed_after_delay_without_retention_check() {
         fixture.send(6, &delete_topic_request(TOPIC)).responses[0].error_code,
         0
     );
-    for (milliseconds, is_there) in [(1000, true), (2000, false)] {
-        fixture.run(milliseconds);
+    for (milliseconds, exists) in [(1000, true), (2000, false)] {
+        fixture.run_for_ms(milliseconds);
         let files = fixture.disk().files_below(Path::new("/data"));
         assert_eq!(
             files.iter().any(|path| path.contains(TOPIC)),
-            is_there,
+            exists,
             "{files:?}"
         );
     }
 }
-// RENAME all stamped log_append_time
-// RENAME all away offline
-// RENAME all is_there exists
-// RENAME all often short_interval
-// RENAME all slowly low_rate
-// RENAME all few with_limit

@@ -11,7 +11,7 @@ use crate::fixture::{BROKER_RESOURCE, ConfigSource, Fixture, Layout};
 
 #[test]
 fn connection_limits_apply_from_every_config_source() {
-    for (key, value, limited) in [
+    for (key, value, expected_limits) in [
         ("max.connections", "70", (70, 2_147_483_647, 0)),
         ("max.connections.per.ip", "70", (2_147_483_647, 70, 0)),
         (
@@ -24,15 +24,15 @@ fn connection_limits_apply_from_every_config_source() {
             for source in ConfigSource::for_broker_setting(key, value) {
                 let fixture = Fixture::with_replicas(layout, 1, "", &source);
                 let limits = |member, node| {
-                    let limits = fixture.recorded.connection_limits(member, node);
+                    let limits = fixture.observations.connection_limits(member, node);
                     limits.map(|(total, per_ip, overrides)| {
-                        let of_host = overrides.get("127.0.0.1");
-                        (total, per_ip, of_host.copied().unwrap_or_default())
+                        let host_limit = overrides.get("127.0.0.1");
+                        (total, per_ip, host_limit.copied().unwrap_or_default())
                     })
                 };
                 assert_eq!(
                     limits(fixture.first_broker, "broker"),
-                    Some(limited),
+                    Some(expected_limits),
                     "{source:?}"
                 );
                 // The controller's driver gets its static limits at startup, so only dynamic
@@ -40,7 +40,7 @@ fn connection_limits_apply_from_every_config_source() {
                 let changed = matches!(source, ConfigSource::AllBrokers(..));
                 let is_node =
                     matches!(source, ConfigSource::OneBroker(..)) && fixture.first_broker == 0;
-                let expected = (changed || is_node).then_some(limited);
+                let expected = (changed || is_node).then_some(expected_limits);
                 assert_eq!(limits(0, "controller"), expected, "{layout:?}, {source:?}");
             }
         }
@@ -112,5 +112,3 @@ fn describe_configs_rejects_empty_group_name() {
     assert_eq!(describe(""), ErrorCode::InvalidRequest.code());
     assert_eq!(describe("g"), 0);
 }
-// RENAME all limited expected_limits
-// RENAME all of_host host_limit

@@ -98,8 +98,7 @@ pub(crate) enum Layout {
 /// A cluster whose first broker receives the test's requests.
 pub(crate) struct Fixture {
     pub(crate) cluster: Cluster,
-    // RENAME recorded observations
-    pub(crate) recorded: Arc<NodeObservations>,
+    pub(crate) observations: Arc<NodeObservations>,
     pub(crate) first_broker: usize,
     /// Index of the node that [`ConfigSource::OneBroker`] applies to.
     pub(crate) configured_node: usize,
@@ -120,15 +119,15 @@ impl Fixture {
             Layout::Combined(nodes) => (Cluster::new(&settings(nodes)), 0),
             Layout::Separate(brokers) => {
                 let mut cluster = Cluster::with_controllers(&settings(brokers + 1), 1);
-                let alone = "process.roles=controller\nlisteners=CONTROLLER://n1:9093\n";
-                cluster.configure(0, alone);
+                let controller_only = "process.roles=controller\nlisteners=CONTROLLER://n1:9093\n";
+                cluster.configure(0, controller_only);
                 (cluster, 1)
             }
         };
-        let seen = cluster.observe_nodes();
+        let recorded = cluster.observe_nodes();
         Self {
             cluster,
-            recorded: seen,
+            observations,
             first_broker: first,
             configured_node: first,
         }
@@ -152,7 +151,7 @@ impl Fixture {
             if self.send(12, &all).brokers.len() == brokers {
                 return;
             }
-            self.run(100);
+            self.run_for_ms(100);
         }
         panic!("not all brokers were unfenced");
     }
@@ -184,8 +183,7 @@ impl Fixture {
         (0..self.cluster.len()).find(is_active)
     }
 
-    // RENAME run run_for_ms
-    pub(crate) fn run(&mut self, milliseconds: u64) {
+    pub(crate) fn run_for_ms(&mut self, milliseconds: u64) {
         self.cluster
             .simulation
             .run_for(Duration::from_millis(milliseconds));
@@ -194,7 +192,7 @@ impl Fixture {
     /// Runs for `milliseconds`, and counts the new trace lines that contain all `words`.
     pub(crate) fn count_events(&mut self, milliseconds: u64, words: &[&str]) -> usize {
         let before = self.cluster.simulation.trace().lines().len();
-        self.run(milliseconds);
+        self.run_for_ms(milliseconds);
         let lines = self.cluster.simulation.trace().lines().iter().skip(before);
         let has_all = |line: &&String| words.iter().all(|word| line.contains(word));
         lines.filter(has_all).count()
@@ -217,7 +215,7 @@ impl Fixture {
             ConfigSource::Topic(key, value) => self.alter((TOPIC_RESOURCE, TOPIC), key, value),
         }
         // Wait for the change to reach the brokers.
-        self.run(1000);
+        self.run_for_ms(1000);
     }
 
     fn alter(&mut self, resource: (i8, &str), key: &str, value: &str) {
@@ -303,7 +301,7 @@ impl Fixture {
     /// Writes a record of `bytes` bytes, timestamped `hours` after the simulation start. Returns
     /// whether it was accepted.
     pub(crate) fn write(&mut self, hours: i64, bytes: usize) -> bool {
-        let batch = record(START_TIME_MS + hours * HOUR_MS, &vec![b'.'; bytes]);
+        let batch = single_record_batch(START_TIME_MS + hours * HOUR_MS, &vec![b'.'; bytes]);
         self.produce(TOPIC, batch).error_code == 0
     }
 
@@ -314,8 +312,8 @@ impl Fixture {
 
     /// Counts the files of the test partition that have the given suffix.
     pub(crate) fn count_files(&self, suffix: &str) -> usize {
-        let folder = format!("/data/{TOPIC}-0");
-        let files = self.disk().files_below(Path::new(&folder));
+        let dir = format!("/data/{TOPIC}-0");
+        let files = self.disk().files_below(Path::new(&dir));
         files.iter().filter(|path| path.ends_with(suffix)).count()
     }
 
@@ -328,12 +326,8 @@ impl Fixture {
 }
 
 /// Returns a batch with one record.
-// RENAME record single_record_batch
-pub(crate) fn record(time: i64, value: &[u8]) -> Bytes {
+pub(crate) fn single_record_batch(time: i64, value: &[u8]) -> Bytes {
     let mut builder = BatchBuilder::new(Offset::ZERO);
     builder.append(Timestamp(time), Some(b"key"), Some(value), &[]);
     builder.build()
 }
-// RENAME all alone controller_only
-// RENAME all seen recorded
-// RENAME all folder dir

@@ -17,13 +17,11 @@ use crate::fixture::{ConfigSource, Fixture, Layout, TOPIC};
 use crate::test_client::start_request;
 
 const GROUP: &str = "billing";
-// RENAME OFFSETS SINGLE_OFFSETS_PARTITION
-const OFFSETS: &str = "offsets.topic.num.partitions=1\n";
+const SINGLE_OFFSETS_PARTITION: &str = "offsets.topic.num.partitions=1\n";
 
 /// Starts a broker and waits until it coordinates the group.
-// RENAME coordinator start_coordinator
-fn coordinator(properties: &str) -> Fixture {
-    let properties = format!("{OFFSETS}{properties}");
+fn start_coordinator(properties: &str) -> Fixture {
+    let properties = format!("{SINGLE_OFFSETS_PARTITION}{properties}");
     let mut fixture = Fixture::single_node(&properties, &ConfigSource::Unset);
     find_coordinator(&mut fixture);
     fixture
@@ -37,19 +35,19 @@ fn find_coordinator(fixture: &mut Fixture) -> i32 {
         ..FindCoordinatorRequest::default()
     };
     for _ in 0..100 {
-        let found = fixture.send(3, &request);
-        if found.error_code == 0
-            && (fetch_committed_offset(fixture).0 == 0 || found.node_id != own_id(fixture))
+        let response = fixture.send(3, &request);
+        if response.error_code == 0
+            && (fetch_committed_offset(fixture).0 == 0
+                || response.node_id != first_broker_id(fixture))
         {
-            return found.node_id;
+            return response.node_id;
         }
-        fixture.run(100);
+        fixture.run_for_ms(100);
     }
     panic!("there is no coordinator");
 }
 
-// RENAME own_id first_broker_id
-fn own_id(fixture: &Fixture) -> i32 {
+fn first_broker_id(fixture: &Fixture) -> i32 {
     i32::try_from(fixture.first_broker).expect("a small number") + 1
 }
 
@@ -124,10 +122,11 @@ fn join_is_rejected_for_invalid_session_timeout_or_full_group() {
         ("group.max.session.timeout.ms=9000", 10_000, invalid),
         ("group.max.size=1", 10_000, full),
     ] {
-        let mut fixture = coordinator(&format!("group.initial.rebalance.delay.ms=0\n{line}\n"));
+        let mut fixture =
+            start_coordinator(&format!("group.initial.rebalance.delay.ms=0\n{line}\n"));
         let at = (fixture.first_broker, 9092);
         let first = start_request(&mut fixture.cluster, at, 3, &join_request(timeout_ms));
-        fixture.run(100);
+        fixture.run_for_ms(100);
         let response = match second {
             0 => first.wait::<JoinGroupRequest>(&mut fixture.cluster),
             _ => join(&mut fixture, timeout_ms),
@@ -140,13 +139,13 @@ fn join_is_rejected_for_invalid_session_timeout_or_full_group() {
 fn new_group_waits_for_initial_rebalance_delay() {
     for delay_ms in [0, 3000, 10_000] {
         let line = format!("group.initial.rebalance.delay.ms={delay_ms}\n");
-        let mut fixture = coordinator(&line);
-        let began = fixture.cluster.simulation.now();
+        let mut fixture = start_coordinator(&line);
+        let start = fixture.cluster.simulation.now();
         assert_eq!(join(&mut fixture, 10_000).error_code, 0);
-        let took = fixture.cluster.simulation.now().since(began).as_millis();
+        let elapsed_ms = fixture.cluster.simulation.now().since(start).as_millis();
         assert!(
-            (delay_ms..delay_ms + 1000).contains(&took),
-            "{line}: {took}"
+            (delay_ms..delay_ms + 1000).contains(&elapsed_ms),
+            "{line}: {elapsed_ms}"
         );
     }
 }
@@ -155,7 +154,7 @@ fn new_group_waits_for_initial_rebalance_delay() {
 fn oversized_offset_metadata_is_rejected() {
     let too_large = ErrorCode::OffsetMetadataTooLarge.code();
     for (line, error) in [("", 0), ("offset.metadata.max.bytes=3\n", too_large)] {
-        let mut fixture = coordinator(line);
+        let mut fixture = start_coordinator(line);
         assert_eq!(commit(&mut fixture, "note"), error, "{line}");
     }
 }
@@ -167,55 +166,55 @@ fn offsets_topic_uses_configured_compression_codec() {
         ("offsets.topic.compression.codec=1\n", Compression::Gzip),
     ];
     for (line, codec) in cases {
-        let mut fixture = coordinator(line);
+        let mut fixture = start_coordinator(line);
         assert_eq!(commit(&mut fixture, ""), 0);
         let log = fixture.cluster.log_on_disk(0, "__consumer_offsets", 0);
         let log = log.expect("a readable disk").expect("a log");
-        let batch = Batch::first(&log).expect("a batch");
+        let batch = Batch::parse_first(&log).expect("a batch");
         assert_eq!(batch.header().compression(), Ok(codec), "{line}");
     }
 }
 
 #[test]
 fn offsets_of_empty_group_expire_at_retention_check() {
-    let (short, often) = (
+    let (short_retention, frequent_check) = (
         "offsets.retention.minutes=1\n",
         "offsets.retention.check.interval.ms=1000\n",
     );
     for (lines, offset) in [
-        (short.to_owned(), 7),
-        (often.to_owned(), 7),
-        (format!("{short}{often}"), -1),
+        (short_retention.to_owned(), 7),
+        (frequent_check.to_owned(), 7),
+        (format!("{short_retention}{frequent_check}"), -1),
     ] {
-        let mut fixture = coordinator(&lines);
+        let mut fixture = start_coordinator(&lines);
         assert_eq!(commit(&mut fixture, ""), 0);
-        fixture.run(50_000);
+        fixture.run_for_ms(50_000);
         assert_eq!(fetch_committed_offset(&mut fixture), (0, 7));
-        fixture.run(30_000);
+        fixture.run_for_ms(30_000);
         assert_eq!(fetch_committed_offset(&mut fixture), (0, offset), "{lines}");
     }
 }
 
 #[test]
 fn coordinator_loads_offsets_in_chunks_of_load_buffer_size() {
-    let loading_took = |line: &str| {
-        let mut fixture = coordinator(line);
+    let load_time = |line: &str| {
+        let mut fixture = start_coordinator(line);
         for _ in 0..200 {
             assert_eq!(commit(&mut fixture, ""), 0);
         }
         assert!(fixture.cluster.stop(0, Duration::from_secs(30)));
         fixture.cluster.start(0).expect("the node restarts");
-        let began = fixture.cluster.simulation.now();
+        let start = fixture.cluster.simulation.now();
         while fetch_committed_offset(&mut fixture).1 != 7 {
-            fixture.run(1);
+            fixture.run_for_ms(1);
         }
-        fixture.cluster.simulation.now().since(began)
+        fixture.cluster.simulation.now().since(start)
     };
-    let whole = loading_took("");
-    let by_batch = loading_took("offsets.load.buffer.size=1\n");
+    let default_time = load_time("");
+    let small_buffer_time = load_time("offsets.load.buffer.size=1\n");
     assert!(
-        by_batch > whole + Duration::from_millis(150),
-        "{whole:?}, {by_batch:?}"
+        small_buffer_time > default_time + Duration::from_millis(150),
+        "{default_time:?}, {small_buffer_time:?}"
     );
 }
 
@@ -227,28 +226,23 @@ fn offset_commit_times_out_waiting_for_replicas() {
                          controlled.shutdown.enable=false\n\
                          offsets.topic.replication.factor=2\n";
     for (line, limit_ms) in [("", 5000), ("offsets.commit.timeout.ms=1500\n", 1500)] {
-        let properties = format!("{OFFSETS}{long_timeouts}{line}");
+        let properties = format!("{SINGLE_OFFSETS_PARTITION}{long_timeouts}{line}");
         let mut fixture = Fixture::running(Layout::Separate(2), &properties);
         fixture.create_topic(TOPIC, 1, &[]);
         let leader = usize::try_from(find_coordinator(&mut fixture)).expect("a broker") - 1;
-        fixture.run(2000);
+        fixture.run_for_ms(2000);
         fixture.first_broker = leader;
         let follower = fixture.cluster.process(3 - leader);
         fixture
             .cluster
             .simulation
             .pause(follower, Duration::from_secs(30));
-        let began = fixture.cluster.simulation.now();
+        let start = fixture.cluster.simulation.now();
         assert_ne!(commit(&mut fixture, ""), 0);
-        let took = fixture.cluster.simulation.now().since(began).as_millis();
-        assert!((limit_ms..limit_ms + 500).contains(&took), "{line}: {took}");
+        let elapsed_ms = fixture.cluster.simulation.now().since(start).as_millis();
+        assert!(
+            (limit_ms..limit_ms + 500).contains(&elapsed_ms),
+            "{line}: {elapsed_ms}"
+        );
     }
 }
-// RENAME all found response
-// RENAME all began start
-// RENAME all took elapsed_ms
-// RENAME all often frequent_check
-// RENAME all short short_retention
-// RENAME all loading_took load_time
-// RENAME all whole default_time
-// RENAME all by_batch small_buffer_time

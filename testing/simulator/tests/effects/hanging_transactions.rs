@@ -17,7 +17,7 @@ use crate::fixture::{Fixture, Layout, START_TIME_MS, TOPIC};
 use crate::test_client::{send_request, single_batch_fetch};
 use crate::transactions::{
     SINGLE_STATE_PARTITION, TRANSACTIONAL_ID, begin_transaction, init_producer, produce_request,
-    state, wait_for_coordinator, write,
+    transaction_state, wait_for_coordinator, write_transactional,
 };
 
 /// Verification is disabled, so that a test can open a transaction without its coordinator.
@@ -45,21 +45,19 @@ enum Outcome {
 
 /// Starts a cluster whose first broker is the coordinator and whose second broker leads the test
 /// topic.
-// RENAME cluster start_cluster
-fn cluster() -> Fixture {
+fn start_cluster() -> Fixture {
     let mut fixture = Fixture::running(
         Layout::Separate(2),
         &format!("{SINGLE_STATE_PARTITION}{PROPERTIES}"),
     );
     fixture.create_topic("__transaction_state", 1, &[("cleanup.policy", "compact")]);
     fixture.create_topic(OTHER_TOPIC, 1, &[]);
-    at_leader(&mut fixture, |fixture| fixture.create_topic(TOPIC, 1, &[]));
-    fixture.run(1000);
+    with_leader_as_target(&mut fixture, |fixture| fixture.create_topic(TOPIC, 1, &[]));
+    fixture.run_for_ms(1000);
     wait_for_coordinator(fixture)
 }
 
-// RENAME at_leader with_leader_as_target
-fn at_leader(fixture: &mut Fixture, action: impl FnOnce(&mut Fixture)) {
+fn with_leader_as_target(fixture: &mut Fixture, action: impl FnOnce(&mut Fixture)) {
     fixture.first_broker += 1;
     action(fixture);
     fixture.first_broker -= 1;
@@ -67,8 +65,8 @@ fn at_leader(fixture: &mut Fixture, action: impl FnOnce(&mut Fixture)) {
 
 fn write_record(fixture: &mut Fixture, producer: &InitProducerIdResponse) {
     let producer = (producer.producer_id, producer.producer_epoch);
-    at_leader(fixture, |fixture| {
-        assert_eq!(write(fixture, 9, producer, START_TIME_MS), 0);
+    with_leader_as_target(fixture, |fixture| {
+        assert_eq!(write_transactional(fixture, 9, producer, START_TIME_MS), 0);
     });
 }
 
@@ -87,7 +85,7 @@ fn deny(fixture: &mut Fixture, operation: i8, (resource_type, name): Resource) {
     let creations = vec![acl(all, allow), acl(operation, deny)];
     let response = fixture.send(3, &CreateAclsRequest { creations });
     assert!(response.results.iter().all(|it| it.error_code == 0));
-    fixture.run(1000);
+    fixture.run_for_ms(1000);
 }
 
 fn add_other_topic(fixture: &mut Fixture, producer: &InitProducerIdResponse) {
@@ -102,7 +100,7 @@ fn add_other_topic(fixture: &mut Fixture, producer: &InitProducerIdResponse) {
         ..AddPartitionsToTxnRequest::default()
     };
     fixture.send(3, &request);
-    assert_eq!(state(fixture), (0, "Ongoing".to_owned()));
+    assert_eq!(transaction_state(fixture), (0, "Ongoing".to_owned()));
 }
 
 /// Commits the transaction. `EndTxn` version 5 bumps the producer epoch; earlier versions do not.
@@ -117,9 +115,8 @@ fn commit(fixture: &mut Fixture, version: i16, producer: &InitProducerIdResponse
 }
 
 /// Gives the leader time to end the first transaction in the test topic, and returns its outcome.
-// RENAME outcome wait_for_outcome
-fn outcome(fixture: &mut Fixture) -> Outcome {
-    fixture.run(DETECTION_MS);
+fn wait_for_outcome(fixture: &mut Fixture) -> Outcome {
+    fixture.run_for_ms(DETECTION_MS);
     current_outcome(fixture)
 }
 
@@ -140,41 +137,53 @@ fn current_outcome(fixture: &mut Fixture) -> Outcome {
 #[test]
 fn open_transaction_survives_when_brokers_lack_describe_permission() {
     for resource in HIDDEN_RESOURCES {
-        let mut fixture = cluster();
+        let mut fixture = start_cluster();
         let producer = begin_transaction(&mut fixture, TIMEOUT_MS);
         write_record(&mut fixture, &producer);
         deny(&mut fixture, DESCRIBE, resource);
-        assert_eq!(outcome(&mut fixture), Outcome::Open, "{resource:?}");
+        assert_eq!(
+            wait_for_outcome(&mut fixture),
+            Outcome::Open,
+            "{resource:?}"
+        );
         commit(&mut fixture, 3, &producer);
-        assert_eq!(outcome(&mut fixture), Outcome::Committed, "{resource:?}");
+        assert_eq!(
+            wait_for_outcome(&mut fixture),
+            Outcome::Committed,
+            "{resource:?}"
+        );
     }
 }
 
 #[test]
 fn hanging_transaction_is_aborted_when_brokers_lack_describe_permission() {
     for resource in HIDDEN_RESOURCES {
-        let mut fixture = cluster();
+        let mut fixture = start_cluster();
         let producer = init_producer(&mut fixture, TIMEOUT_MS);
         write_record(&mut fixture, &producer);
         add_other_topic(&mut fixture, &producer);
         deny(&mut fixture, DESCRIBE, resource);
-        assert_eq!(outcome(&mut fixture), Outcome::Aborted, "{resource:?}");
+        assert_eq!(
+            wait_for_outcome(&mut fixture),
+            Outcome::Aborted,
+            "{resource:?}"
+        );
     }
 }
 
 #[test]
 fn transaction_of_unknown_producer_is_aborted() {
-    let mut fixture = cluster();
+    let mut fixture = start_cluster();
     let mut producer = init_producer(&mut fixture, TIMEOUT_MS);
     producer.producer_id += 1;
     write_record(&mut fixture, &producer);
-    assert_eq!(outcome(&mut fixture), Outcome::Aborted);
+    assert_eq!(wait_for_outcome(&mut fixture), Outcome::Aborted);
 }
 
 #[test]
 fn unfiltered_transaction_lookup_requires_cluster_action() {
     let unfiltered = "__highwater_unfiltered";
-    let mut fixture = cluster();
+    let mut fixture = start_cluster();
     begin_transaction(&mut fixture, TIMEOUT_MS);
     deny(&mut fixture, DESCRIBE, HIDDEN_RESOURCES[0]);
     let list = ListTransactionsRequest {
@@ -186,7 +195,7 @@ fn unfiltered_transaction_lookup_requires_cluster_action() {
     };
     let denied = ErrorCode::TransactionalIdAuthorizationFailed.code();
     assert_eq!(
-        state(&mut fixture).0,
+        transaction_state(&mut fixture).0,
         denied,
         "ordinary requests are checked"
     );
@@ -207,24 +216,25 @@ fn unfiltered_transaction_lookup_requires_cluster_action() {
 #[test]
 fn transaction_stays_open_if_producer_writes_during_lookup() {
     let lookups = |fixture: &Fixture| {
-        let seen = &fixture.recorded;
-        seen.requests::<ListTransactionsRequest>(fixture.first_broker)
+        let recorded = &fixture.observations;
+        recorded
+            .requests::<ListTransactionsRequest>(fixture.first_broker)
             .len()
     };
     for (writes, expected) in [(false, Outcome::Aborted), (true, Outcome::Open)] {
-        let mut fixture = cluster();
+        let mut fixture = start_cluster();
         let producer = init_producer(&mut fixture, TIMEOUT_MS);
         write_record(&mut fixture, &producer);
         while lookups(&fixture) == 0 {
-            fixture.run(50);
+            fixture.run_for_ms(50);
         }
         // Lookups are ten seconds apart, and the second one decides the outcome. Pause the
         // coordinator during that lookup, for less than its session timeout.
-        fixture.run(9800);
+        fixture.run_for_ms(9800);
         let coordinator = fixture.cluster.process(fixture.first_broker);
         let pause = Duration::from_millis(500);
         fixture.cluster.simulation.pause(coordinator, pause);
-        fixture.run(300);
+        fixture.run_for_ms(300);
         if writes {
             let producer = (producer.producer_id, producer.producer_epoch);
             let request = produce_request(producer, 1, START_TIME_MS);
@@ -233,40 +243,39 @@ fn transaction_stays_open_if_producer_writes_during_lookup() {
             assert_eq!(response.responses[0].partition_responses[0].base_offset, 1);
         }
         assert_eq!(lookups(&fixture), 1);
-        fixture.run(1000);
+        fixture.run_for_ms(1000);
         assert_eq!(current_outcome(&mut fixture), expected);
     }
 }
 
 #[test]
 fn commit_of_restarted_producer_does_not_commit_hanging_transaction() {
-    let mut fixture = cluster();
+    let mut fixture = start_cluster();
     let producer = init_producer(&mut fixture, TIMEOUT_MS);
     write_record(&mut fixture, &producer);
     let restarted = init_producer(&mut fixture, TIMEOUT_MS);
     add_other_topic(&mut fixture, &restarted);
     commit(&mut fixture, 3, &restarted);
-    assert_eq!(outcome(&mut fixture), Outcome::Aborted);
+    assert_eq!(wait_for_outcome(&mut fixture), Outcome::Aborted);
 }
 
 #[test]
 fn hanging_transaction_is_aborted_even_if_later_epoch_commits() {
-    let mut fixture = cluster();
+    let mut fixture = start_cluster();
     let producer = init_producer(&mut fixture, TIMEOUT_MS);
     write_record(&mut fixture, &producer);
     let restarted = begin_transaction(&mut fixture, TIMEOUT_MS);
-    fixture.run(DETECTION_MS);
+    fixture.run_for_ms(DETECTION_MS);
     commit(&mut fixture, 3, &restarted);
-    assert_eq!(outcome(&mut fixture), Outcome::Aborted);
+    assert_eq!(wait_for_outcome(&mut fixture), Outcome::Aborted);
 }
 
 #[test]
 fn hanging_transaction_is_committed_if_commit_bumped_epoch() {
-    let mut fixture = cluster();
+    let mut fixture = start_cluster();
     let producer = init_producer(&mut fixture, TIMEOUT_MS);
     write_record(&mut fixture, &producer);
     add_other_topic(&mut fixture, &producer);
     commit(&mut fixture, 5, &producer);
-    assert_eq!(outcome(&mut fixture), Outcome::Committed);
+    assert_eq!(wait_for_outcome(&mut fixture), Outcome::Committed);
 }
-// RENAME all seen recorded

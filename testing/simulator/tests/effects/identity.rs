@@ -13,7 +13,7 @@ fn start_single_node(properties: &str) -> Fixture {
     let mut fixture = Fixture::new(Layout::Combined(1), "");
     fixture.cluster.replace_properties(0, properties);
     fixture.cluster.start(0).expect("the node starts");
-    fixture.run(3000);
+    fixture.run_for_ms(3000);
     fixture
 }
 
@@ -96,8 +96,8 @@ fn replication_uses_configured_inter_broker_listener() {
         }
         fixture.start();
         fixture.create_topic(TOPIC, 2, &[]);
-        fixture.run(2000);
-        assert!(!fixture.recorded.requests::<FetchRequest>(1).is_empty());
+        fixture.run_for_ms(2000);
+        assert!(!fixture.observations.requests::<FetchRequest>(1).is_empty());
         let dialled = format!("n3/broker dials n2:{port}");
         let mut lines = fixture.cluster.simulation.trace().lines().iter();
         assert!(lines.any(|line| line.contains(&dialled)), "{line}");
@@ -109,7 +109,7 @@ fn quorum_consists_of_configured_voters() {
     // The listener name and voter IDs differ from the defaults of the other tests.
     let names = "controller.listener.names=QUORUM\n\
                  listener.security.protocol.map=QUORUM:PLAINTEXT,PLAINTEXT:PLAINTEXT\n";
-    let own = "log.dirs=/data\n\
+    let base = "log.dirs=/data\n\
                process.roles=broker,controller\n\
                node.id=5\n\
                listeners=PLAINTEXT://n1:9092,QUORUM://n1:9093\n";
@@ -117,13 +117,13 @@ fn quorum_consists_of_configured_voters() {
         "controller.quorum.voters=5@n1:9093\n",
         "controller.quorum.bootstrap.servers=n1:9093\n",
     ] {
-        let mut fixture = start_single_node(&format!("{own}{names}{quorum}"));
+        let mut fixture = start_single_node(&format!("{base}{names}{quorum}"));
         assert_eq!(fixture.active_controller(), Some(0), "{quorum}");
         assert_eq!(request_metadata(&mut fixture, 9092).brokers[0].node_id, 5);
     }
     // With one of two voters missing, there is no majority.
     let fixture = start_single_node(&format!(
-        "{own}{names}controller.quorum.voters=5@n1:9093,6@n2:9093\n"
+        "{base}{names}controller.quorum.voters=5@n1:9093,6@n2:9093\n"
     ));
     assert_eq!(fixture.active_controller(), None);
 }
@@ -140,10 +140,8 @@ fn logs_and_metadata_are_stored_in_configured_directories() {
         let mut fixture = start_single_node(&format!("{listener}{lines}"));
         fixture.create_topic(TOPIC, 1, &[]);
         assert!(fixture.write(0, 10));
-        let has = |folder: &str| !fixture.disk().files_below(Path::new(folder)).is_empty();
+        let has = |dir: &str| !fixture.disk().files_below(Path::new(dir)).is_empty();
         assert!(has(&format!("{logs}/{TOPIC}-0")), "{lines}");
         assert!(has(&format!("{metadata}/__cluster_metadata-0")), "{lines}");
     }
 }
-// RENAME all own base
-// RENAME all folder dir

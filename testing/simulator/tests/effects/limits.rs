@@ -41,8 +41,8 @@ fn fetch_response_is_limited_by_fetch_max_bytes() {
         let response = fetch(&mut fixture);
         let records = response.responses[0].partitions[0].records.clone();
         let bytes = records.expect("records").into_bytes().expect("bytes");
-        let whole = Batch::split_lenient(bytes).filter(Result::is_ok);
-        assert_eq!(whole.count(), batches, "{line}");
+        let complete = Batch::split_lenient(bytes).filter(Result::is_ok);
+        assert_eq!(complete.count(), batches, "{line}");
     }
 }
 
@@ -93,10 +93,9 @@ fn forwarded_request_fails_after_request_timeout() {
             ..CreateTopicsRequest::default()
         };
         let pending = start_request(&mut fixture.cluster, (1, 9092), 7, &request);
-        fixture.run(limit_ms - 1000);
+        fixture.run_for_ms(limit_ms - 1000);
         assert!(!pending.is_finished(), "{line}");
-        fixture.run(1500);
+        fixture.run_for_ms(1500);
         assert!(pending.is_finished(), "{line}");
     }
 }
-// RENAME all whole complete

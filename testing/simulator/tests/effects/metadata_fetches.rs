@@ -16,7 +16,7 @@ fn metadata_fetches_use_configured_max_bytes() {
     ] {
         let fixture = Fixture::running(Layout::Combined(3), line);
         let active = fixture.active_controller().expect("an active controller");
-        let fetches = fixture.recorded.requests::<FetchRequest>(active);
+        let fetches = fixture.observations.requests::<FetchRequest>(active);
         // The broker of a combined node fetches without a replica id.
         let sizes: BTreeSet<_> = fetches
             .iter()
@@ -33,24 +33,25 @@ fn snapshot_fetches_use_configured_max_bytes() {
                       metadata.log.max.record.bytes.between.snapshots=1000\n\
                       metadata.log.segment.ms=500\n";
     let mut fixture = Fixture::running(Layout::Combined(3), properties);
-    let late = if fixture.active_controller() == Some(2) {
+    let lagging = if fixture.active_controller() == Some(2) {
         1
     } else {
         2
     };
-    fixture.cluster.crash(late, Crash::Process);
+    fixture.cluster.crash(lagging, Crash::Process);
     for number in 0..20 {
         fixture.create_topic(&format!("topic-{number}"), 1, &[]);
-        fixture.run(300);
+        fixture.run_for_ms(300);
     }
-    fixture.cluster.start(late).expect("the node restarts");
-    fixture.run(3000);
+    fixture.cluster.start(lagging).expect("the node restarts");
+    fixture.run_for_ms(3000);
     let active = fixture.active_controller().expect("an active controller");
-    let fetches = fixture.recorded.requests::<FetchSnapshotRequest>(active);
+    let fetches = fixture
+        .observations
+        .requests::<FetchSnapshotRequest>(active);
     let sizes: BTreeSet<_> = fetches
         .iter()
         .map(|(_, fetch)| (fetch.replica_id >= 0, fetch.max_bytes))
         .collect();
     assert_eq!(sizes, [(false, 400), (true, 400)].into());
 }
-// RENAME all late lagging

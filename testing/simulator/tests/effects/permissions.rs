@@ -5,15 +5,14 @@ use std::fmt::Debug;
 use protocol::messages::*;
 use protocol::{ApiKey, ErrorCode, Request};
 
-use crate::fixture::{Fixture, Layout, START_TIME_MS, TOPIC, record};
+use crate::fixture::{Fixture, Layout, START_TIME_MS, TOPIC, single_record_batch};
 
 pub(crate) const AUTHORIZER: &str =
     "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\n";
 /// Allows access to resources without ACLs, so that a test can create its topics and ACLs.
 pub(crate) const ALLOW_IF_NO_ACL: &str = "allow.everyone.if.no.acl.found=true\n";
 const GROUP: &str = "billing";
-// RENAME TOPICS TOPIC_RESOURCE_TYPE
-const TOPICS: i8 = 2;
+const TOPIC_RESOURCE_TYPE: i8 = 2;
 
 const TOPIC_DENIED: ErrorCode = ErrorCode::TopicAuthorizationFailed;
 const GROUP_DENIED: ErrorCode = ErrorCode::GroupAuthorizationFailed;
@@ -40,7 +39,7 @@ pub(crate) fn deny_test_client(fixture: &mut Fixture) {
         response.results.iter().all(|it| it.error_code == 0),
         "{response:?}"
     );
-    fixture.run(1000);
+    fixture.run_for_ms(1000);
 }
 
 /// Asserts that `error` is the only error code in a response.
@@ -84,7 +83,7 @@ impl ApiCheck<'_> {
 fn check_topic_api(check: &mut ApiCheck<'_>, name: &str) -> bool {
     match check.api {
         ApiKey::Produce => {
-            let batch = record(START_TIME_MS, b"value");
+            let batch = single_record_batch(START_TIME_MS, b"value");
             let response = check.fixture.produce(name, batch);
             assert_eq!(
                 response.error_code == TOPIC_DENIED.code(),
@@ -164,7 +163,7 @@ fn check_topic_api(check: &mut ApiCheck<'_>, name: &str) -> bool {
         }
         ApiKey::DescribeConfigs => {
             let resources = vec![describe_configs::DescribeConfigsResource {
-                resource_type: TOPICS,
+                resource_type: TOPIC_RESOURCE_TYPE,
                 resource_name: name.into(),
                 configuration_keys: None,
             }];
@@ -176,7 +175,7 @@ fn check_topic_api(check: &mut ApiCheck<'_>, name: &str) -> bool {
         }
         ApiKey::AlterConfigs => {
             let resources = vec![alter_configs::AlterConfigsResource {
-                resource_type: TOPICS,
+                resource_type: TOPIC_RESOURCE_TYPE,
                 resource_name: name.into(),
                 configs: Vec::new(),
             }];
@@ -188,7 +187,7 @@ fn check_topic_api(check: &mut ApiCheck<'_>, name: &str) -> bool {
         }
         ApiKey::IncrementalAlterConfigs => {
             let resources = vec![incremental_alter_configs::AlterConfigsResource {
-                resource_type: TOPICS,
+                resource_type: TOPIC_RESOURCE_TYPE,
                 resource_name: name.into(),
                 configs: Vec::new(),
             }];
@@ -570,7 +569,7 @@ fn list_offsets_from_follower_needs_only_cluster_action() {
     fixture.create_topic(TOPIC, 1, &[]);
     // The cluster has no ACL, so ClusterAction stays allowed while the topic is restricted.
     let creations = vec![create_acls::AclCreation {
-        resource_type: TOPICS,
+        resource_type: TOPIC_RESOURCE_TYPE,
         resource_name: TOPIC.into(),
         resource_pattern_type: 3,
         principal: "User:other".into(),
@@ -579,7 +578,7 @@ fn list_offsets_from_follower_needs_only_cluster_action() {
         permission_type: 3,
     }];
     fixture.send(3, &create_acls::CreateAclsRequest { creations });
-    fixture.run(1000);
+    fixture.run_for_ms(1000);
     let mut error_of = |replica_id| {
         let request = list_offsets::ListOffsetsRequest {
             replica_id,
@@ -607,7 +606,7 @@ fn repair_fetch_needs_cluster_action_but_not_read() {
     (request.topics[0].topic_id, request.max_wait_ms) = (image.topic(TOPIC).unwrap().id, 0);
     // Once a resource has an ACL for another user, the test client is denied access to it.
     for (resource_type, name, repair) in [
-        (TOPICS, TOPIC, 0),
+        (TOPIC_RESOURCE_TYPE, TOPIC, 0),
         (4, "kafka-cluster", TOPIC_DENIED.code()),
     ] {
         let creations = vec![create_acls::AclCreation {
@@ -620,7 +619,7 @@ fn repair_fetch_needs_cluster_action_but_not_read() {
             permission_type: 3,
         }];
         fixture.send(3, &create_acls::CreateAclsRequest { creations });
-        fixture.run(1000);
+        fixture.run_for_ms(1000);
         for (replica_id, expected) in [(-1, TOPIC_DENIED.code()), (-2, repair)] {
             request.replica_state.replica_id = replica_id;
             let response = fixture.send(15, &request);

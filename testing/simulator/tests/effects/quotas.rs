@@ -13,18 +13,18 @@ use protocol::messages::fetch::FetchRequest;
 use protocol::messages::produce::ProduceRequest;
 use types::PartitionIndex;
 
-use crate::fixture::{ConfigSource, Fixture, Layout, START_TIME_MS, TOPIC, record};
+use crate::fixture::{ConfigSource, Fixture, Layout, START_TIME_MS, TOPIC, single_record_batch};
 use crate::test_client::single_batch_fetch;
 
 /// Sets the default user quota.
 fn set_default_quota(fixture: &mut Fixture, key: &str, value: f64) {
-    let everybody = EntityData {
+    let default_user = EntityData {
         entity_type: "user".into(),
         entity_name: None,
     };
     let request = AlterClientQuotasRequest {
         entries: vec![EntryData {
-            entity: vec![everybody],
+            entity: vec![default_user],
             ops: vec![OpData {
                 key: key.into(),
                 value,
@@ -35,11 +35,11 @@ fn set_default_quota(fixture: &mut Fixture, key: &str, value: f64) {
     };
     let response = fixture.send(1, &request);
     assert_eq!(response.entries[0].error_code, 0, "{response:?}");
-    fixture.run(1000);
+    fixture.run_for_ms(1000);
 }
 
 fn batch_of_size(count: usize) -> bytes::Bytes {
-    record(START_TIME_MS, &vec![b'.'; count])
+    single_record_batch(START_TIME_MS, &vec![b'.'; count])
 }
 
 #[test]
@@ -120,7 +120,7 @@ fn connection_rate_limits_apply_from_every_config_source() {
             &source,
         );
         let rates = fixture
-            .recorded
+            .observations
             .connection_rates(fixture.first_broker, "broker");
         let rates = rates.expect("rates were set");
         assert_eq!(rates.all, Some(70.0), "{source:?}");
@@ -129,7 +129,7 @@ fn connection_rate_limits_apply_from_every_config_source() {
     let mut fixture = Fixture::single_node("", &ConfigSource::Unset);
     let rates = |fixture: &Fixture| {
         fixture
-            .recorded
+            .observations
             .connection_rates(fixture.first_broker, "broker")
     };
     assert_eq!(rates(&fixture).expect("rates were set").all, None);
@@ -148,7 +148,7 @@ fn connection_rate_limits_apply_from_every_config_source() {
         validate_only: false,
     };
     assert_eq!(fixture.send(1, &request).entries[0].error_code, 0);
-    fixture.run(1000);
+    fixture.run_for_ms(1000);
     let rates = rates(&fixture).expect("rates were set");
     assert_eq!(rates.by_address, [([10, 1, 0, 7].into(), 5.0)].into());
 }
@@ -201,7 +201,7 @@ fn start_reassignment(
 
 /// Runs for `seconds`, and returns whether the new replica has joined the ISR.
 fn catches_up(fixture: &mut Fixture, seconds: u64) -> bool {
-    fixture.run(seconds * 1000);
+    fixture.run_for_ms(seconds * 1000);
     let controller = fixture.cluster.controller(0).expect("a running node");
     let image = controller.image();
     let topic = image.topic(TOPIC).expect("it exists");
@@ -213,12 +213,12 @@ fn catches_up(fixture: &mut Fixture, seconds: u64) -> bool {
 fn replication_throttles_apply_from_every_config_source() {
     let mut fixture = start_reassignment("", &ConfigSource::Unset, 20, 1);
     assert!(catches_up(&mut fixture, 5), "nothing is throttled");
-    for (key, one) in [
+    for (key, node) in [
         ("leader.replication.throttled.rate", 1),
         ("follower.replication.throttled.rate", 2),
     ] {
         for source in ConfigSource::for_broker_setting(key, "50000") {
-            let mut fixture = start_reassignment("", &source, 20, one);
+            let mut fixture = start_reassignment("", &source, 20, node);
             // 1 MB takes 20 s.
             assert!(!catches_up(&mut fixture, 14), "{source:?}");
             assert!(catches_up(&mut fixture, 30), "{source:?}");
@@ -260,5 +260,3 @@ fn max_lag_metric_reports_lag_of_throttled_replica() {
     assert!(catches_up(&mut fixture, 40));
     assert_eq!(max_lag(&fixture), 0);
 }
-// RENAME all everybody default_user
-// RENAME all one node

@@ -8,20 +8,18 @@ use protocol::messages::fetch::FetchRequest;
 use types::{BrokerId, PartitionIndex};
 
 use crate::fixture::{
-    BROKER_RESOURCE, ConfigSource, Fixture, Layout, START_TIME_MS, TOPIC, record,
+    BROKER_RESOURCE, ConfigSource, Fixture, Layout, START_TIME_MS, TOPIC, single_record_batch,
 };
 
 /// Keeps an unresponsive broker unfenced and in the ISR for a minute.
 const LONG_TIMEOUTS: &str = "broker.session.timeout.ms=60000\nreplica.lag.time.max.ms=60000\n";
 
-// RENAME two_replicas start_with_two_replicas
-fn two_replicas(properties: &str) -> Fixture {
+fn start_with_two_replicas(properties: &str) -> Fixture {
     Fixture::with_replicas(Layout::Separate(2), 2, properties, &ConfigSource::Unset)
 }
 
 /// Returns the leader and the ISR of the test partition on the active controller.
-// RENAME state leader_and_isr
-fn state(fixture: &Fixture) -> (i32, Vec<i32>) {
+fn leader_and_isr(fixture: &Fixture) -> (i32, Vec<i32>) {
     let active = fixture.active_controller().expect("an active controller");
     let image = fixture
         .cluster
@@ -35,15 +33,19 @@ fn state(fixture: &Fixture) -> (i32, Vec<i32>) {
 }
 
 #[test]
-// RENAME local number field
 fn follower_fetches_use_configured_limits() {
     type FetchField = fn(&FetchRequest) -> Option<i32>;
-    let of_partition: FetchField = |request| {
+    let partition_max_bytes: FetchField = |request| {
         let partition = request.topics.first()?.partitions.first()?;
         Some(partition.partition_max_bytes)
     };
     let cases: [(&str, i32, i32, FetchField); 4] = [
-        ("replica.fetch.max.bytes", 1_048_576, 5000, of_partition),
+        (
+            "replica.fetch.max.bytes",
+            1_048_576,
+            5000,
+            partition_max_bytes,
+        ),
         ("replica.fetch.min.bytes", 1, 50, |it| Some(it.min_bytes)),
         ("replica.fetch.wait.max.ms", 500, 200, |it| {
             (it.max_wait_ms > 0).then_some(it.max_wait_ms)
@@ -52,17 +54,17 @@ fn follower_fetches_use_configured_limits() {
             Some(it.max_bytes)
         }),
     ];
-    for (key, default, other, number) in cases {
+    for (key, default, other, field) in cases {
         for (line, expected) in [
             (String::new(), default),
             (format!("{key}={other}\n"), other),
         ] {
-            let mut fixture = two_replicas(&line);
-            fixture.run(3000);
+            let mut fixture = start_with_two_replicas(&line);
+            fixture.run_for_ms(3000);
             let fetches = fixture
-                .recorded
+                .observations
                 .requests::<FetchRequest>(fixture.first_broker);
-            let values: Vec<i32> = fetches.iter().filter_map(|(_, it)| number(it)).collect();
+            let values: Vec<i32> = fetches.iter().filter_map(|(_, it)| field(it)).collect();
             assert!(!values.is_empty(), "{key}");
             assert!(values.iter().all(|it| *it == expected), "{key}: {values:?}");
         }
@@ -70,35 +72,40 @@ fn follower_fetches_use_configured_limits() {
 }
 
 #[test]
-// RENAME local often count_connection_attempts
 fn follower_backs_off_between_connections_to_dead_leader() {
-    let often = |line: &str| {
-        let mut fixture = two_replicas(&format!(
+    let count_connection_attempts = |line: &str| {
+        let mut fixture = start_with_two_replicas(&format!(
             "{LONG_TIMEOUTS}highwater.fence.on.refused=false\n{line}"
         ));
         let leader = fixture.first_broker;
         fixture.cluster.crash(leader, Crash::Process);
         fixture.count_events(20_000, &["n3/broker dials n2:9092"])
     };
-    let (by_default, rarely) = (often(""), often("replica.fetch.backoff.ms=10000\n"));
-    assert!(by_default > 15 && rarely < 15, "{by_default}, {rarely}");
+    let (by_default, with_backoff) = (
+        count_connection_attempts(""),
+        count_connection_attempts("replica.fetch.backoff.ms=10000\n"),
+    );
+    assert!(
+        by_default > 15 && with_backoff < 15,
+        "{by_default}, {with_backoff}"
+    );
 }
 
 #[test]
 fn follower_fetch_times_out_on_unresponsive_leader() {
-    for (line, gives_up) in [
+    for (line, times_out) in [
         ("", true),
         ("replica.socket.timeout.ms=30000\n", false),
         ("replica.socket.timeout.ms=2000\n", true),
     ] {
-        let mut fixture = two_replicas(&format!("{LONG_TIMEOUTS}{line}"));
+        let mut fixture = start_with_two_replicas(&format!("{LONG_TIMEOUTS}{line}"));
         let leader = fixture.cluster.process(fixture.first_broker);
         fixture
             .cluster
             .simulation
             .pause(leader, Duration::from_secs(20));
-        let given_up = fixture.count_events(10_000, &["n3/broker call", "TimedOut"]);
-        assert_eq!(given_up > 0, gives_up, "{line}");
+        let timeouts = fixture.count_events(10_000, &["n3/broker call", "TimedOut"]);
+        assert_eq!(timeouts > 0, times_out, "{line}");
     }
 }
 
@@ -106,17 +113,17 @@ fn follower_fetch_times_out_on_unresponsive_leader() {
 fn lagging_follower_leaves_isr_after_max_lag_time() {
     let session = "broker.session.timeout.ms=60000\n";
     for (line, in_sync) in [("", 2), ("replica.lag.time.max.ms=3000\n", 1)] {
-        let mut fixture = two_replicas(&format!("{session}{line}"));
-        fixture.run(2000);
-        assert_eq!(state(&fixture).1.len(), 2);
+        let mut fixture = start_with_two_replicas(&format!("{session}{line}"));
+        fixture.run_for_ms(2000);
+        assert_eq!(leader_and_isr(&fixture).1.len(), 2);
         let follower = fixture.cluster.process(fixture.first_broker + 1);
         fixture
             .cluster
             .simulation
             .pause(follower, Duration::from_secs(30));
-        fixture.begin_produce(TOPIC, record(START_TIME_MS, b"value"));
-        fixture.run(5000);
-        assert_eq!(state(&fixture).1.len(), in_sync, "{line}");
+        fixture.begin_produce(TOPIC, single_record_batch(START_TIME_MS, b"value"));
+        fixture.run_for_ms(5000);
+        assert_eq!(leader_and_isr(&fixture).1.len(), in_sync, "{line}");
     }
 }
 
@@ -129,38 +136,41 @@ fn high_watermark_is_checkpointed_at_configured_interval() {
     ] {
         let mut fixture = Fixture::single_node(&line, &ConfigSource::Unset);
         assert!(fixture.write(0, 10));
-        fixture.run(2000);
+        fixture.run_for_ms(2000);
         let path = std::path::Path::new("/data/replication-offset-checkpoint");
         let text = fixture
             .disk()
             .inspect(path, |bytes| String::from_utf8_lossy(bytes).into_owned());
-        let marks = text.unwrap_or_default();
+        let checkpoint = text.unwrap_or_default();
         assert_eq!(
-            marks.contains(&format!("{TOPIC} 0 1")),
+            checkpoint.contains(&format!("{TOPIC} 0 1")),
             is_written,
-            "{line}: {marks}"
+            "{line}: {checkpoint}"
         );
     }
 }
 
 #[test]
-// RENAME local often enabled
-// RENAME local never disabled
 fn auto_rebalance_restores_preferred_leader_if_enabled() {
-    let often = "leader.imbalance.check.interval.seconds=5\n";
-    let never = "leader.imbalance.check.interval.seconds=5\nauto.leader.rebalance.enable=false\n";
+    let enabled = "leader.imbalance.check.interval.seconds=5\n";
+    let disabled =
+        "leader.imbalance.check.interval.seconds=5\nauto.leader.rebalance.enable=false\n";
     for layout in [Layout::Separate(2), Layout::Combined(3)] {
-        for (lines, returns) in [("", false), (often, true), (never, false)] {
+        for (lines, returns) in [("", false), (enabled, true), (disabled, false)] {
             let mut fixture = Fixture::with_replicas(layout, 2, lines, &ConfigSource::Unset);
             let first = fixture.first_broker;
             let id = i32::try_from(first).expect("a small number") + 1;
-            fixture.run(2000);
+            fixture.run_for_ms(2000);
             fixture.cluster.crash(first, Crash::Process);
-            fixture.run(5000);
-            assert_ne!(state(&fixture).0, id, "{layout:?}");
+            fixture.run_for_ms(5000);
+            assert_ne!(leader_and_isr(&fixture).0, id, "{layout:?}");
             fixture.cluster.start(first).expect("the node restarts");
-            fixture.run(20_000);
-            assert_eq!(state(&fixture).0 == id, returns, "{layout:?}, {lines}");
+            fixture.run_for_ms(20_000);
+            assert_eq!(
+                leader_and_isr(&fixture).0 == id,
+                returns,
+                "{layout:?}, {lines}"
+            );
         }
     }
 }
@@ -185,8 +195,8 @@ fn min_isr_applies_from_every_config_source() {
             let mut fixture = Fixture::with_replicas(layout, 2, "", &source);
             let follower = fixture.first_broker + 1;
             fixture.cluster.crash(follower, Crash::Process);
-            fixture.run(5000);
-            let response = fixture.produce(TOPIC, record(START_TIME_MS, b"value"));
+            fixture.run_for_ms(5000);
+            let response = fixture.produce(TOPIC, single_record_batch(START_TIME_MS, b"value"));
             assert_eq!(response.error_code, error, "{layout:?}, {source:?}");
         }
     }
@@ -214,19 +224,18 @@ fn unclean_election_setting_applies_from_every_config_source() {
             fixture.create_topic(TOPIC, 2, &[]);
             fixture.apply(&source);
             let (leader, follower) = (fixture.first_broker, fixture.first_broker + 1);
-            fixture.run(2000);
+            fixture.run_for_ms(2000);
             fixture.cluster.crash(follower, Crash::Process);
-            fixture.run(5000);
+            fixture.run_for_ms(5000);
             assert!(fixture.write(0, 10), "the leader accepts writes alone");
             fixture.cluster.crash(leader, Crash::Process);
             fixture.cluster.start(follower).expect("the node restarts");
-            fixture.run(10_000);
-            assert_eq!(state(&fixture).0 > 0, is_elected, "{layout:?}, {source:?}");
+            fixture.run_for_ms(10_000);
+            assert_eq!(
+                leader_and_isr(&fixture).0 > 0,
+                is_elected,
+                "{layout:?}, {source:?}"
+            );
         }
     }
 }
-// RENAME all of_partition partition_max_bytes
-// RENAME all rarely with_backoff
-// RENAME all gives_up times_out
-// RENAME all given_up timeouts
-// RENAME all marks checkpoint

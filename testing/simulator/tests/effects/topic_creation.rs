@@ -12,8 +12,7 @@ use crate::fixture::{ConfigSource, Fixture, Layout, TOPIC};
 use crate::test_client::delete_topic_request;
 
 /// Returns the metadata of a topic from the first broker. Creates the topic if it is missing.
-// RENAME topic topic_metadata
-fn topic(fixture: &mut Fixture, name: &str) -> MetadataResponseTopic {
+fn topic_metadata(fixture: &mut Fixture, name: &str) -> MetadataResponseTopic {
     let request = MetadataRequest {
         topics: Some(vec![MetadataRequestTopic {
             name: Some(name.into()),
@@ -27,15 +26,13 @@ fn topic(fixture: &mut Fixture, name: &str) -> MetadataResponseTopic {
 
 /// Returns the partition count and replication factor of a topic, or zeros if it is not created in
 /// time.
-// RENAME topic_dimensions partition_and_replica_counts
-// RENAME local found metadata
-fn topic_dimensions(fixture: &mut Fixture, name: &str) -> (usize, usize) {
+fn partition_and_replica_counts(fixture: &mut Fixture, name: &str) -> (usize, usize) {
     for _ in 0..20 {
-        let found = topic(fixture, name);
-        if let (0, Some(first)) = (found.error_code, found.partitions.first()) {
-            return (found.partitions.len(), first.replica_nodes.len());
+        let metadata = topic_metadata(fixture, name);
+        if let (0, Some(first)) = (metadata.error_code, metadata.partitions.first()) {
+            return (metadata.partitions.len(), first.replica_nodes.len());
         }
-        fixture.run(100);
+        fixture.run_for_ms(100);
     }
     (0, 0)
 }
@@ -53,7 +50,7 @@ fn create_with_defaults(fixture: &mut Fixture, name: &str) -> (usize, usize) {
     };
     let response = fixture.send(7, &request);
     assert_eq!(response.topics[0].error_code, 0, "{response:?}");
-    topic_dimensions(fixture, name)
+    partition_and_replica_counts(fixture, name)
 }
 
 #[test]
@@ -71,7 +68,7 @@ fn new_topic_uses_default_partition_count_and_replication_factor() {
                 "{layout:?}, {line}"
             );
             assert_eq!(
-                topic_dimensions(&mut fixture, "used"),
+                partition_and_replica_counts(&mut fixture, "used"),
                 expected,
                 "{layout:?}, {line}"
             );
@@ -83,7 +80,11 @@ fn new_topic_uses_default_partition_count_and_replication_factor() {
 fn unknown_topic_is_auto_created_unless_disabled() {
     for (line, expected) in [("", 1), ("auto.create.topics.enable=false\n", 0)] {
         let mut fixture = Fixture::running(Layout::Separate(1), line);
-        assert_eq!(topic_dimensions(&mut fixture, "used").0, expected, "{line}");
+        assert_eq!(
+            partition_and_replica_counts(&mut fixture, "used").0,
+            expected,
+            "{line}"
+        );
     }
 }
 
@@ -116,7 +117,6 @@ fn topic_config_value(fixture: &mut Fixture, topic: &str, key: &str) -> Option<T
 }
 
 #[test]
-// RENAME local found actual
 fn internal_topics_use_configured_settings() {
     let lines = "offsets.topic.num.partitions=2\n\
                  offsets.topic.replication.factor=1\n\
@@ -129,16 +129,20 @@ fn internal_topics_use_configured_settings() {
                  share.coordinator.state.topic.replication.factor=1\n\
                  share.coordinator.state.topic.segment.bytes=4000000\n\
                  share.coordinator.state.topic.min.isr=1\n";
-    let of_file = [
+    let configured = [
         ("__consumer_offsets", (2, 1), "2000000"),
         ("__transaction_state", (3, 1), "3000000"),
         ("__share_group_state", (4, 1), "4000000"),
     ];
-    let defaults = of_file.map(|(name, ..)| (name, (50, 3), "104857600"));
-    for (lines, expected) in [("", defaults), (lines, of_file)] {
+    let defaults = configured.map(|(name, ..)| (name, (50, 3), "104857600"));
+    for (lines, expected) in [("", defaults), (lines, configured)] {
         let mut fixture = Fixture::running(Layout::Separate(3), lines);
-        for (name, numbers, segment_bytes) in expected {
-            assert_eq!(topic_dimensions(&mut fixture, name), numbers, "{name}");
+        for (name, counts, segment_bytes) in expected {
+            assert_eq!(
+                partition_and_replica_counts(&mut fixture, name),
+                counts,
+                "{name}"
+            );
             let value = |fixture: &mut Fixture, key| topic_config_value(fixture, name, key);
             assert_eq!(
                 value(&mut fixture, "segment.bytes").as_deref(),
@@ -146,8 +150,8 @@ fn internal_topics_use_configured_settings() {
             );
             if name != "__consumer_offsets" {
                 let minimum = if lines.is_empty() { "2" } else { "1" };
-                let found = value(&mut fixture, "min.insync.replicas");
-                assert_eq!(found.as_deref(), Some(minimum), "{name}");
+                let actual = value(&mut fixture, "min.insync.replicas");
+                assert_eq!(actual.as_deref(), Some(minimum), "{name}");
             }
         }
     }
@@ -158,14 +162,18 @@ fn internal_topics_get_all_replicas_despite_broker_outage() {
     let mut fixture = Fixture::running(Layout::Separate(3), "");
     let names = ["__consumer_offsets", "__transaction_state"];
     assert!(fixture.cluster.stop(3, Duration::from_secs(30)));
-    fixture.run(1000);
+    fixture.run_for_ms(1000);
     for name in names {
-        topic_dimensions(&mut fixture, name);
+        partition_and_replica_counts(&mut fixture, name);
     }
     fixture.cluster.start(3).expect("it restarts");
-    fixture.run(5000);
+    fixture.run_for_ms(5000);
     for name in names {
-        assert_eq!(topic_dimensions(&mut fixture, name), (50, 3), "{name}");
+        assert_eq!(
+            partition_and_replica_counts(&mut fixture, name),
+            (50, 3),
+            "{name}"
+        );
     }
 }
 
@@ -173,10 +181,12 @@ fn internal_topics_get_all_replicas_despite_broker_outage() {
 fn internal_topics_are_created_in_single_broker_cluster() {
     let mut fixture = Fixture::running(Layout::Combined(1), "");
     for name in ["__consumer_offsets", "__transaction_state"] {
-        assert_eq!(topic_dimensions(&mut fixture, name), (50, 1), "{name}");
+        assert_eq!(
+            partition_and_replica_counts(&mut fixture, name),
+            (50, 1),
+            "{name}"
+        );
     }
     let minimum = topic_config_value(&mut fixture, "__transaction_state", "min.insync.replicas");
     assert_eq!(minimum.as_deref(), Some("1"));
 }
-// RENAME all of_file configured
-// RENAME all numbers counts

@@ -7,7 +7,7 @@ use protocol::ErrorCode;
 use records::{Batch, BatchBuilder, Compression};
 use types::{Offset, Timestamp};
 
-use crate::fixture::{ConfigSource, Fixture, START_TIME_MS, TOPIC, record};
+use crate::fixture::{ConfigSource, Fixture, START_TIME_MS, TOPIC, single_record_batch};
 
 const SEGMENT: &str = "00000000000000000000.log";
 const INDEX: &str = "00000000000000000000.index";
@@ -35,16 +35,15 @@ const fn case(
 }
 
 impl Case {
-    // RENAME with with_properties
-    const fn with(mut self, others: &'static str) -> Self {
-        self.extra_properties = others;
+    const fn with_properties(mut self, properties: &'static str) -> Self {
+        self.extra_properties = properties;
         self
     }
 }
 
 /// Runs the retention check every 100 ms.
-// RENAME RETENTION FREQUENT_RETENTION
-const RETENTION: &str = "log.retention.check.interval.ms=100\nlog.initial.task.delay.ms=100\n";
+const FREQUENT_RETENTION: &str =
+    "log.retention.check.interval.ms=100\nlog.initial.task.delay.ms=100\n";
 /// Like [`FREQUENT_RETENTION`], but also rolls a segment once a record is a day newer than the
 /// segment's first record.
 const DAILY_SEGMENTS: &str =
@@ -56,12 +55,13 @@ fn topic_settings_apply_from_every_config_source() {
         case("cleanup.policy", "compact", rejects_keyless_records),
         case("compression.type", "zstd", stores_zstd),
         case("compression.gzip.level", "1", stores_more_than_by_default)
-            .with("compression.type=gzip\n"),
+            .with_properties("compression.type=gzip\n"),
         case("compression.zstd.level", "-50", stores_more_than_by_default)
-            .with("compression.type=zstd\n"),
-        case("file.delete.delay.ms", "500", removes_deleted_files).with(RETENTION),
-        case("flush.messages", "1", flushes),
-        case("flush.ms", "1000", flushes),
+            .with_properties("compression.type=zstd\n"),
+        case("file.delete.delay.ms", "500", removes_deleted_files)
+            .with_properties(FREQUENT_RETENTION),
+        case("flush.messages", "1", flushes_writes),
+        case("flush.ms", "1000", flushes_writes),
         case("index.interval.bytes", "0", indexes_every_batch),
         case("internal.segment.bytes", "1000", has_small_segments),
         case(
@@ -84,13 +84,15 @@ fn topic_settings_apply_from_every_config_source() {
             sets_log_append_time,
         ),
         case("preallocate", "true", reserves_space),
-        case("retention.bytes", "100", deletes_the_first_segment).with(DAILY_SEGMENTS),
-        case("retention.ms", "7200000", deletes_the_first_segment).with(DAILY_SEGMENTS),
+        case("retention.bytes", "100", deletes_the_first_segment).with_properties(DAILY_SEGMENTS),
+        case("retention.ms", "7200000", deletes_the_first_segment).with_properties(DAILY_SEGMENTS),
         case("segment.bytes", "1048576", |fixture| {
             count_segments(fixture, [0, 0, 0]) > 1
         }),
-        case("segment.index.bytes", "24", has_small_indexes).with("log.index.interval.bytes=0\n"),
-        case("segment.jitter.ms", "604800000", rolls_segments_early).with("log.roll.hours=10\n"),
+        case("segment.index.bytes", "24", has_small_indexes)
+            .with_properties("log.index.interval.bytes=0\n"),
+        case("segment.jitter.ms", "604800000", rolls_segments_early)
+            .with_properties("log.roll.hours=10\n"),
         case("segment.ms", "3600000", |fixture| {
             count_segments(fixture, [-6, -4, -2]) == 3
         }),
@@ -120,7 +122,7 @@ fn stores_zstd(fixture: &mut Fixture) -> bool {
     assert!(fixture.write(0, 10_000));
     let log = fixture.cluster.log_on_disk(0, TOPIC, 0);
     let log = log.expect("a readable disk").expect("a log");
-    let batch = Batch::first(&log).expect("a batch");
+    let batch = Batch::parse_first(&log).expect("a batch");
     batch.header().compression() == Ok(Compression::Zstd)
 }
 
@@ -135,7 +137,7 @@ fn stores_more_than_by_default(fixture: &mut Fixture) -> bool {
     ];
     fixture.create_topic("reference", 1, &defaults);
     for topic in [TOPIC, "reference"] {
-        let response = fixture.produce(topic, record(START_TIME_MS, text.as_bytes()));
+        let response = fixture.produce(topic, single_record_batch(START_TIME_MS, text.as_bytes()));
         assert_eq!(response.error_code, 0);
     }
     fixture.file_size(TOPIC, SEGMENT) > fixture.file_size("reference", SEGMENT)
@@ -143,18 +145,17 @@ fn stores_more_than_by_default(fixture: &mut Fixture) -> bool {
 
 /// Returns whether a write is flushed within five seconds. The flush is detected through an
 /// injected error, which stops the single-disk node.
-// RENAME flushes flushes_writes
-fn flushes(fixture: &mut Fixture) -> bool {
+fn flushes_writes(fixture: &mut Fixture) -> bool {
     fixture.disk().inject(DiskFault {
         operation: DiskOperation::Flush,
         path_contains: format!("{TOPIC}-0/{SEGMENT}"),
         error: std::io::ErrorKind::Other,
         times: 1,
     });
-    let batch = record(START_TIME_MS, b"value");
+    let batch = single_record_batch(START_TIME_MS, b"value");
     let process = fixture.cluster.process(0);
     fixture.begin_produce(TOPIC, batch);
-    fixture.run(5000);
+    fixture.run_for_ms(5000);
     fixture.cluster.simulation.exited(process).is_some()
 }
 
@@ -167,7 +168,7 @@ fn indexes_every_batch(fixture: &mut Fixture) -> bool {
 }
 
 fn sets_log_append_time(fixture: &mut Fixture) -> bool {
-    let response = fixture.produce(TOPIC, record(START_TIME_MS, b"value"));
+    let response = fixture.produce(TOPIC, single_record_batch(START_TIME_MS, b"value"));
     response.log_append_time_ms > START_TIME_MS
 }
 
@@ -180,7 +181,7 @@ fn reserves_space(fixture: &mut Fixture) -> bool {
 /// seconds.
 fn deletes_the_first_segment(fixture: &mut Fixture) -> bool {
     assert!(fixture.write(-48, 2000) && fixture.write(-1, 500));
-    fixture.run(5000);
+    fixture.run_for_ms(5000);
     fixture.count_files(SEGMENT) == 0
 }
 
@@ -188,7 +189,7 @@ fn removes_deleted_files(fixture: &mut Fixture) -> bool {
     for hours in [-24 * 20, -24 * 10] {
         assert!(fixture.write(hours, 10));
     }
-    fixture.run(10_000);
+    fixture.run_for_ms(10_000);
     assert_eq!(fixture.count_files(SEGMENT), 0, "it is older than a week");
     fixture.count_files(".log.deleted") == 0
 }
@@ -229,4 +230,3 @@ fn rejects_large_decompressed_records(fixture: &mut Fixture) -> bool {
     builder.append(Timestamp(START_TIME_MS), Some(b"key"), Some(&value), &[]);
     fixture.produce(TOPIC, builder.build()).error_code != 0
 }
-// RENAME all others properties

@@ -21,13 +21,11 @@ use crate::fixture::{ConfigSource, Fixture, Layout, START_TIME_MS, TOPIC};
 use crate::test_client;
 
 pub(crate) const TRANSACTIONAL_ID: &str = "payments";
-// RENAME TRANSACTION TRANSACTION_KEY_TYPE
-const TRANSACTION: i8 = 1;
+const TRANSACTION_KEY_TYPE: i8 = 1;
 pub(crate) const SINGLE_STATE_PARTITION: &str = "transaction.state.log.num.partitions=1\n";
 
 /// Starts a broker and waits until it coordinates transactions.
-// RENAME coordinator start_coordinator
-fn coordinator(properties: &str) -> Fixture {
+fn start_coordinator(properties: &str) -> Fixture {
     let fixture = Fixture::single_node(
         &format!("{SINGLE_STATE_PARTITION}{properties}"),
         &ConfigSource::Unset,
@@ -39,15 +37,16 @@ fn coordinator(properties: &str) -> Fixture {
 pub(crate) fn wait_for_coordinator(mut fixture: Fixture) -> Fixture {
     let request = FindCoordinatorRequest {
         key: TRANSACTIONAL_ID.into(),
-        key_type: TRANSACTION,
+        key_type: TRANSACTION_KEY_TYPE,
         ..FindCoordinatorRequest::default()
     };
     for _ in 0..100 {
         let loading = ErrorCode::CoordinatorLoadInProgress.code();
-        if fixture.send(3, &request).error_code == 0 && state(&mut fixture).0 != loading {
+        if fixture.send(3, &request).error_code == 0 && transaction_state(&mut fixture).0 != loading
+        {
             return fixture;
         }
-        fixture.run(100);
+        fixture.run_for_ms(100);
     }
     panic!("there is no coordinator");
 }
@@ -78,13 +77,12 @@ pub(crate) fn begin_transaction(fixture: &mut Fixture, timeout_ms: i32) -> InitP
     let response = fixture.send(3, &request);
     let added = &response.results_by_topic_v3_and_below[0].results_by_partition[0];
     assert_eq!(added.partition_error_code, 0);
-    assert_eq!(state(fixture), (0, "Ongoing".to_owned()));
+    assert_eq!(transaction_state(fixture), (0, "Ongoing".to_owned()));
     producer
 }
 
 /// Writes the first record of a transaction with the timestamp `time`. Returns the error code.
-// RENAME write write_transactional
-pub(crate) fn write(
+pub(crate) fn write_transactional(
     fixture: &mut Fixture,
     version: i16,
     (id, epoch): (i64, i16),
@@ -117,8 +115,7 @@ pub(crate) fn produce_request((id, epoch): (i64, i16), sequence: i32, time: i64)
 }
 
 /// Returns the error code and the transaction state from DescribeTransactions.
-// RENAME state transaction_state
-pub(crate) fn state(fixture: &mut Fixture) -> (i16, String) {
+pub(crate) fn transaction_state(fixture: &mut Fixture) -> (i16, String) {
     let request = DescribeTransactionsRequest {
         transactional_ids: vec![TRANSACTIONAL_ID.into()],
     };
@@ -131,7 +128,7 @@ pub(crate) fn state(fixture: &mut Fixture) -> (i16, String) {
 fn transaction_timeout_above_maximum_is_rejected() {
     let rejected = ErrorCode::InvalidTransactionTimeout.code();
     for (line, error) in [("", 0), ("transaction.max.timeout.ms=5000\n", rejected)] {
-        let mut fixture = coordinator(line);
+        let mut fixture = start_coordinator(line);
         assert_eq!(init_producer(&mut fixture, 5000).error_code, 0);
         assert_eq!(
             init_producer(&mut fixture, 5001).error_code,
@@ -150,56 +147,60 @@ fn timed_out_transaction_is_aborted_at_cleanup_interval() {
             false,
         ),
     ] {
-        let mut fixture = coordinator(line);
+        let mut fixture = start_coordinator(line);
         begin_transaction(&mut fixture, 1000);
-        fixture.run(2500);
-        assert_eq!(state(&mut fixture).1 == "Ongoing", is_open, "{line}");
-        fixture.run(10_000);
-        assert_eq!(state(&mut fixture).1, "CompleteAbort", "{line}");
+        fixture.run_for_ms(2500);
+        assert_eq!(
+            transaction_state(&mut fixture).1 == "Ongoing",
+            is_open,
+            "{line}"
+        );
+        fixture.run_for_ms(10_000);
+        assert_eq!(transaction_state(&mut fixture).1, "CompleteAbort", "{line}");
     }
 }
 
 #[test]
 fn unused_transactional_id_expires_at_cleanup_interval() {
-    let (short, often) = (
+    let (short_expiration, frequent_check) = (
         "transactional.id.expiration.ms=60000\n",
         "transaction.remove.expired.transaction.cleanup.interval.ms=1000\n",
     );
-    let gone = ErrorCode::TransactionalIdNotFound.code();
+    let not_found = ErrorCode::TransactionalIdNotFound.code();
     for (lines, error) in [
-        (short.to_owned(), 0),
-        (often.to_owned(), 0),
-        (format!("{short}{often}"), gone),
+        (short_expiration.to_owned(), 0),
+        (frequent_check.to_owned(), 0),
+        (format!("{short_expiration}{frequent_check}"), not_found),
     ] {
-        let mut fixture = coordinator(&lines);
+        let mut fixture = start_coordinator(&lines);
         assert_eq!(init_producer(&mut fixture, 1000).error_code, 0);
-        fixture.run(50_000);
-        assert_eq!(state(&mut fixture).0, 0);
-        fixture.run(30_000);
-        assert_eq!(state(&mut fixture).0, error, "{lines}");
+        fixture.run_for_ms(50_000);
+        assert_eq!(transaction_state(&mut fixture).0, 0);
+        fixture.run_for_ms(30_000);
+        assert_eq!(transaction_state(&mut fixture).0, error, "{lines}");
     }
 }
 
 #[test]
 fn coordinator_loads_transactions_in_chunks_of_load_buffer_size() {
-    let loading_took = |line: &str| {
-        let mut fixture = coordinator(line);
+    let load_time = |line: &str| {
+        let mut fixture = start_coordinator(line);
         for _ in 0..200 {
             assert_eq!(init_producer(&mut fixture, 1000).error_code, 0);
         }
         assert!(fixture.cluster.stop(0, Duration::from_secs(30)));
         fixture.cluster.start(0).expect("the node restarts");
-        let began = fixture.cluster.simulation.now();
-        while state(&mut fixture).0 != 0 {
-            fixture.run(1);
+        let start = fixture.cluster.simulation.now();
+        while transaction_state(&mut fixture).0 != 0 {
+            fixture.run_for_ms(1);
         }
-        fixture.cluster.simulation.now().since(began)
+        fixture.cluster.simulation.now().since(start)
     };
-    let whole = loading_took("");
-    let by_batch = loading_took("transaction.state.log.load.buffer.size=1\n");
+    let default_time = load_time("");
+    let small_buffer_time = load_time("transaction.state.log.load.buffer.size=1\n");
     assert!(
-        by_batch > whole + Duration::from_millis(150),
-        "{whole:?}, {by_batch:?}"
+        small_buffer_time > default_time + Duration::from_millis(150),
+        "{default_time:?}, {small_buffer_time:?}"
     );
 }
 
@@ -218,7 +219,7 @@ fn partition_verification_can_be_disabled_from_every_config_source() {
         // This client does not.
         let producer = (producer.producer_id, producer.producer_epoch);
         assert_eq!(
-            write(&mut fixture, 9, producer, START_TIME_MS),
+            write_transactional(&mut fixture, 9, producer, START_TIME_MS),
             error,
             "{source:?}"
         );
@@ -236,7 +237,10 @@ fn leader_retries_add_partitions_with_configured_backoff() {
         let mut fixture = wait_for_coordinator(fixture);
         let producer = init_producer(&mut fixture, 60_000);
         let (id, epoch) = (producer.producer_id, producer.producer_epoch);
-        assert_eq!(write(&mut fixture, 12, (id, epoch), START_TIME_MS), 0);
+        assert_eq!(
+            write_transactional(&mut fixture, 12, (id, epoch), START_TIME_MS),
+            0
+        );
         let follower = fixture.cluster.process(fixture.first_broker + 1);
         let pause = Duration::from_secs(10);
         fixture.cluster.simulation.pause(follower, pause);
@@ -249,31 +253,34 @@ fn leader_retries_add_partitions_with_configured_backoff() {
         let next = fixture.send(5, &end);
         assert_eq!(next.error_code, 0);
         let request_count = |fixture: &Fixture| {
-            let seen = fixture
-                .recorded
+            let requests = fixture
+                .observations
                 .requests::<AddPartitionsToTxnRequest>(fixture.first_broker);
-            seen.len()
+            requests.len()
         };
         let before = request_count(&fixture);
         let next = (next.producer_id, next.producer_epoch);
-        assert_ne!(write(&mut fixture, 12, next, START_TIME_MS), 0);
+        assert_ne!(
+            write_transactional(&mut fixture, 12, next, START_TIME_MS),
+            0
+        );
         request_count(&fixture) - before
     };
     let by_default = count_requests("");
     let longer = count_requests("add.partitions.to.txn.retry.backoff.max.ms=1000\n");
-    let seldom = count_requests(
+    let slower = count_requests(
         "add.partitions.to.txn.retry.backoff.max.ms=1000\n\
          add.partitions.to.txn.retry.backoff.ms=400\n",
     );
     assert!(
-        by_default < seldom + 1 && seldom + 3 < longer,
-        "{by_default}, {seldom}, {longer}"
+        by_default < slower + 1 && slower + 3 < longer,
+        "{by_default}, {slower}, {longer}"
     );
 }
 
 #[test]
 fn idle_transaction_is_counted_in_late_transactions_metric() {
-    let late = |fixture: &Fixture| {
+    let late_count = |fixture: &Fixture| {
         let mut text = metrics::Exposition::default();
         let broker = fixture
             .cluster
@@ -286,16 +293,16 @@ fn idle_transaction_is_counted_in_late_transactions_metric() {
         value.lines().next().map(str::to_owned)
     };
     for (minutes_ago, count) in [(19, "0"), (21, "1")] {
-        let mut fixture = coordinator("");
+        let mut fixture = start_coordinator("");
         let producer = begin_transaction(&mut fixture, 60_000);
         let producer = (producer.producer_id, producer.producer_epoch);
         let time = START_TIME_MS - minutes_ago * 60_000;
-        assert_eq!(write(&mut fixture, 9, producer, time), 0);
-        fixture.run(30_000);
-        assert_eq!(late(&fixture).as_deref(), Some(count));
+        assert_eq!(write_transactional(&mut fixture, 9, producer, time), 0);
+        fixture.run_for_ms(30_000);
+        assert_eq!(late_count(&fixture).as_deref(), Some(count));
         // The coordinator aborts the transaction after its timeout.
-        fixture.run(60_000);
-        assert_eq!(late(&fixture).as_deref(), Some("0"));
+        fixture.run_for_ms(60_000);
+        assert_eq!(late_count(&fixture).as_deref(), Some("0"));
     }
 }
 
@@ -308,7 +315,7 @@ fn batch_overtaken_by_abort_marker_gets_invalid_producer_epoch() {
     fixture.first_broker += 1;
     fixture.create_topic(TOPIC, 1, &[]);
     fixture.first_broker -= 1;
-    fixture.run(1000);
+    fixture.run_for_ms(1000);
     let mut fixture = wait_for_coordinator(fixture);
     let producer = begin_transaction(&mut fixture, 60_000);
     let (id, epoch) = (producer.producer_id, producer.producer_epoch);
@@ -322,7 +329,7 @@ fn batch_overtaken_by_abort_marker_gets_invalid_producer_epoch() {
         9,
         &request,
     );
-    fixture.run(100);
+    fixture.run_for_ms(100);
     let markers = vec![WritableTxnMarker {
         producer_id: id,
         producer_epoch: epoch + 1,
@@ -343,11 +350,14 @@ fn batch_overtaken_by_abort_marker_gets_invalid_producer_epoch() {
 
 #[test]
 fn fetch_lists_only_aborted_transactions_of_returned_records() {
-    let mut fixture = coordinator("");
+    let mut fixture = start_coordinator("");
     for _ in 0..5 {
         let producer = begin_transaction(&mut fixture, 60_000);
         let (id, epoch) = (producer.producer_id, producer.producer_epoch);
-        assert_eq!(write(&mut fixture, 9, (id, epoch), START_TIME_MS), 0);
+        assert_eq!(
+            write_transactional(&mut fixture, 9, (id, epoch), START_TIME_MS),
+            0
+        );
         let abort = EndTxnRequest {
             transactional_id: TRANSACTIONAL_ID.into(),
             producer_id: id,
@@ -355,7 +365,7 @@ fn fetch_lists_only_aborted_transactions_of_returned_records() {
             committed: false,
         };
         assert_eq!(fixture.send(3, &abort).error_code, 0);
-        fixture.run(100);
+        fixture.run_for_ms(100);
     }
     // Each transaction has one record and one marker. A fetch returns at least one batch.
     for (offset, max_bytes, expected) in [(0, 1, &[0][..]), (4, 1, &[4]), (4, 10_000, &[4, 6, 8])] {
@@ -369,13 +379,3 @@ fn fetch_lists_only_aborted_transactions_of_returned_records() {
         assert_eq!(first_offsets, expected);
     }
 }
-// RENAME all began start
-// RENAME all often frequent_check
-// RENAME all short short_expiration
-// RENAME all gone not_found
-// RENAME all loading_took load_time
-// RENAME all whole default_time
-// RENAME all by_batch small_buffer_time
-// RENAME all seen requests
-// RENAME all seldom slower
-// RENAME all late late_count

@@ -42,7 +42,7 @@ fn single_node_registers_with_its_own_controller() {
 
 #[test]
 fn unresponsive_controller_is_replaced_after_session_timeout() {
-    let takes = |line: &str| {
+    let failover_secs = |line: &str| {
         let mut cluster = start_cluster(3, line);
         let is_active = |cluster: &Cluster, member: usize| {
             let controller = cluster.controller(member);
@@ -60,15 +60,18 @@ fn unresponsive_controller_is_replaced_after_session_timeout() {
         }
         panic!("no controller took over");
     };
-    let by_default = takes("");
+    let by_default = failover_secs("");
     assert!((5..=9).contains(&by_default), "{by_default}");
-    let late = takes("zookeeper.session.timeout.ms=20000\n");
-    assert!((19..=23).contains(&late), "{late}");
+    let with_long_session = failover_secs("zookeeper.session.timeout.ms=20000\n");
+    assert!(
+        (19..=23).contains(&with_long_session),
+        "{with_long_session}"
+    );
 }
 
 #[test]
 fn zookeeper_client_uses_configured_timeout_and_tls_protocols() {
-    let opened = |lines: &str| {
+    let client_settings = |lines: &str| {
         let text = format!(
             "broker.id=1\n\
              zookeeper.connect=zk\n\
@@ -83,13 +86,13 @@ fn zookeeper_client_uses_configured_timeout_and_tls_protocols() {
         let tls = settings.tls.expect("encrypted");
         (settings.connection_timeout.as_secs(), tls.allows_1_2)
     };
-    assert_eq!(opened(""), (50, true));
-    assert_eq!(opened("zookeeper.connection.timeout.ms=70000"), (70, true));
+    assert_eq!(client_settings(""), (50, true));
     assert_eq!(
-        opened("zookeeper.ssl.enabled.protocols=TLSv1.3"),
+        client_settings("zookeeper.connection.timeout.ms=70000"),
+        (70, true)
+    );
+    assert_eq!(
+        client_settings("zookeeper.ssl.enabled.protocols=TLSv1.3"),
         (50, false)
     );
 }
-// RENAME all takes failover_secs
-// RENAME all opened client_settings
-// RENAME all late with_long_session

@@ -11,17 +11,16 @@ use super::schema::{Field, FieldType, Message, Versions};
 use condition::{Condition, condition};
 
 /// Converts a `CamelCase` name to `snake_case`, treating `KRaft` as one word.
-// RENAME local place index
 pub(crate) fn snake_case(name: &str) -> String {
     let name = name.replace("KRaft", "Kraft");
     let characters: Vec<char> = name.chars().collect();
     let mut snake = String::new();
-    for (place, &character) in characters.iter().enumerate() {
+    for (index, &character) in characters.iter().enumerate() {
         if character.is_uppercase() {
-            let after_lower = place > 0 && !characters[place - 1].is_uppercase();
-            let before_lower = place > 0
+            let after_lower = index > 0 && !characters[index - 1].is_uppercase();
+            let before_lower = index > 0
                 && characters
-                    .get(place + 1)
+                    .get(index + 1)
                     .is_some_and(|next| next.is_lowercase());
             if after_lower || before_lower {
                 snake.push('_');
@@ -69,7 +68,7 @@ pub(crate) fn struct_names(message: &Message) -> Vec<String> {
     Emitter::new(message)
         .structs
         .iter()
-        .map(|shape| shape.name.to_owned())
+        .map(|definition| definition.name.to_owned())
         .collect()
 }
 
@@ -78,10 +77,10 @@ pub(crate) fn struct_names(message: &Message) -> Vec<String> {
 pub(crate) fn generate_message(message: &Message) -> Result<String, String> {
     let emitter = Emitter::new(message);
     let mut code = String::new();
-    for shape in &emitter.structs {
+    for definition in &emitter.structs {
         emitter
-            .emit_struct(&mut code, shape)
-            .map_err(|e| format!("{}.{}: {e}", message.name, shape.name))?;
+            .emit_struct(&mut code, definition)
+            .map_err(|e| format!("{}.{}: {e}", message.name, definition.name))?;
     }
     emitter.emit_message_impl(&mut code);
     Ok(code)
@@ -122,43 +121,46 @@ impl<'a> Emitter<'a> {
         }
     }
 
-    // RENAME local place index
     fn find_struct(&self, name: &str) -> Result<&StructDef<'a>, String> {
         self.by_name
             .get(name)
-            .map(|&place| &self.structs[place])
+            .map(|&index| &self.structs[index])
             .ok_or(format!("no struct {name}"))
     }
 
-    fn is_nullable(&self, shape: &StructDef<'_>, field: &Field) -> bool {
+    fn is_nullable(&self, definition: &StructDef<'_>, field: &Field) -> bool {
         !field
             .nullable
             .intersect(field.versions)
-            .intersect(shape.versions)
+            .intersect(definition.versions)
             .is_empty()
     }
 
     /// A tagged field is nullable either in all of its versions or in none.
-    fn tagged_nullability(&self, shape: &StructDef<'_>, field: &Field) -> Nullability {
-        if self.is_nullable(shape, field) {
+    fn tagged_nullability(&self, definition: &StructDef<'_>, field: &Field) -> Nullability {
+        if self.is_nullable(definition, field) {
             Nullability::Nullable
         } else {
             Nullability::Never
         }
     }
 
-    fn rust_type(&self, shape: &StructDef<'_>, field: &Field) -> String {
+    fn rust_type(&self, definition: &StructDef<'_>, field: &Field) -> String {
         let plain = plain_type(&field.kind);
-        if self.is_nullable(shape, field) {
+        if self.is_nullable(definition, field) {
             format!("Option<{plain}>")
         } else {
             plain
         }
     }
 
-    fn default_expression(&self, shape: &StructDef<'_>, field: &Field) -> Result<String, String> {
+    fn default_expression(
+        &self,
+        definition: &StructDef<'_>,
+        field: &Field,
+    ) -> Result<String, String> {
         let null = field.default.as_deref() == Some("null") || field.kind == FieldType::Records;
-        if self.is_nullable(shape, field) {
+        if self.is_nullable(definition, field) {
             if null {
                 return Ok("None".into());
             }
@@ -173,11 +175,14 @@ impl<'a> Emitter<'a> {
         plain_default(field)
     }
 
-    fn emit_struct(&self, code: &mut String, shape: &StructDef<'_>) -> Result<(), String> {
-        let name = shape.name;
+    fn emit_struct(&self, code: &mut String, definition: &StructDef<'_>) -> Result<(), String> {
+        let name = definition.name;
         let mut defaults = Vec::new();
-        for field in shape.fields {
-            defaults.push((field_name(field), self.default_expression(shape, field)?));
+        for field in definition.fields {
+            defaults.push((
+                field_name(field),
+                self.default_expression(definition, field)?,
+            ));
         }
         let derived = defaults.iter().all(|(_, default)| {
             matches!(
@@ -185,28 +190,28 @@ impl<'a> Emitter<'a> {
                 "0" | "0.0" | "false" | "None" | "Default::default()"
             )
         });
-        let what = if name == self.message.name {
+        let noun = if name == self.message.name {
             "message"
         } else {
             "struct"
         };
         let _ = writeln!(
             code,
-            "/// The {what} `{name}`, versions {}.",
-            shape.versions.text()
+            "/// The {noun} `{name}`, versions {}.",
+            definition.versions.text()
         );
         let default = if derived { ", Default" } else { "" };
         let _ = writeln!(
             code,
             "#[derive(Clone, Debug, PartialEq{default})]\npub struct {name} {{"
         );
-        for field in shape.fields {
+        for field in definition.fields {
             let _ = writeln!(code, "/// {}", describe(field));
             let _ = writeln!(
                 code,
                 "pub {}: {},",
                 field_name(field),
-                self.rust_type(shape, field)
+                self.rust_type(definition, field)
             );
         }
         code.push_str("}\n\n");
@@ -224,38 +229,39 @@ impl<'a> Emitter<'a> {
         code.push_str(
             "fn read(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {\n",
         );
-        self.emit_flexible_flag(code, shape);
+        self.emit_flexible_flag(code, definition);
         code.push_str("let mut value = Self::default();\n");
-        for field in shape.fields {
-            self.read_field(code, shape, field)?;
+        for field in definition.fields {
+            self.read_field(code, definition, field)?;
         }
-        self.read_tags(code, shape)?;
+        self.read_tags(code, definition)?;
         code.push_str("Ok(value)\n}\n\n");
         code.push_str(
             "fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {\n",
         );
-        self.emit_flexible_flag(code, shape);
-        for field in shape.fields {
-            self.write_field(code, shape, field)?;
+        self.emit_flexible_flag(code, definition);
+        for field in definition.fields {
+            self.write_field(code, definition, field)?;
         }
-        self.write_tags(code, shape)?;
+        self.write_tags(code, definition)?;
         code.push_str("Ok(())\n}\n}\n\n");
         Ok(())
     }
 
-    fn emit_flexible_flag(&self, code: &mut String, shape: &StructDef<'_>) {
-        if let Some(condition) = condition(self.message.flexible, shape.versions).into_expression()
+    fn emit_flexible_flag(&self, code: &mut String, definition: &StructDef<'_>) {
+        if let Some(condition) =
+            condition(self.message.flexible, definition.versions).into_expression()
         {
             let _ = writeln!(code, "let flexible = {condition};");
         }
     }
 
     /// Returns an expression that is true if the field uses the flexible encoding.
-    fn flexible_expression(&self, shape: &StructDef<'_>, field: &Field) -> &'static str {
+    fn flexible_expression(&self, definition: &StructDef<'_>, field: &Field) -> &'static str {
         if field.never_flexible {
             return "false";
         }
-        match condition(self.message.flexible, shape.versions) {
+        match condition(self.message.flexible, definition.versions) {
             Condition::Always => "true",
             Condition::Never => "false",
             Condition::When(_) => "flexible",
@@ -273,48 +279,57 @@ impl<'a> Emitter<'a> {
     }
 
     /// Returns an expression that is true if the field differs from its default.
-    // RENAME local place access
-    fn is_set_expression(&self, shape: &StructDef<'_>, field: &Field) -> Result<String, String> {
-        let place = format!("self.{}", field_name(field));
-        let default = self.default_expression(shape, field)?;
+    fn is_set_expression(
+        &self,
+        definition: &StructDef<'_>,
+        field: &Field,
+    ) -> Result<String, String> {
+        let access = format!("self.{}", field_name(field));
+        let default = self.default_expression(definition, field)?;
         if default == "None" {
-            return Ok(format!("{place}.is_some()"));
+            return Ok(format!("{access}.is_some()"));
         }
-        let nullable = self.is_nullable(shape, field);
+        let nullable = self.is_nullable(definition, field);
         let text = field.default.as_deref().unwrap_or_default();
         Ok(match (&field.kind, nullable) {
-            (FieldType::String, true) => format!("{place}.as_deref() != Some(\"{text}\")"),
-            (FieldType::String, false) if text.is_empty() => format!("!{place}.is_empty()"),
-            (FieldType::String, false) => format!("{place} != \"{text}\""),
+            (FieldType::String, true) => format!("{access}.as_deref() != Some(\"{text}\")"),
+            (FieldType::String, false) if text.is_empty() => format!("!{access}.is_empty()"),
+            (FieldType::String, false) => format!("{access} != \"{text}\""),
             (FieldType::Bytes | FieldType::Array(_), true) => {
-                format!("{place}.as_ref().is_none_or(|value| !value.is_empty())")
+                format!("{access}.as_ref().is_none_or(|value| !value.is_empty())")
             }
             (FieldType::Bytes | FieldType::Array(_) | FieldType::Records, false) => {
-                format!("!{place}.is_empty()")
+                format!("!{access}.is_empty()")
             }
-            (FieldType::Struct(name), true) => format!("{place} != Some({name}::default())"),
-            (FieldType::Struct(name), false) => format!("{place} != {name}::default()"),
-            (FieldType::Uuid, _) => format!("!{place}.is_zero()"),
-            (FieldType::Bool, _) if default == "false" => place,
-            (FieldType::Bool, _) => format!("!{place}"),
-            _ => format!("{place} != {default}"),
+            (FieldType::Struct(name), true) => format!("{access} != Some({name}::default())"),
+            (FieldType::Struct(name), false) => format!("{access} != {name}::default()"),
+            (FieldType::Uuid, _) => format!("!{access}.is_zero()"),
+            (FieldType::Bool, _) if default == "false" => access,
+            (FieldType::Bool, _) => format!("!{access}"),
+            _ => format!("{access} != {default}"),
         })
     }
 
     /// Returns the minimum encoded size of the struct across all its versions.
-    fn struct_bytes_min(&self, shape: &StructDef<'a>) -> Result<usize, String> {
-        let mut least = usize::MAX;
-        for version in shape.versions.min..=shape.versions.max.min(self.message.versions.max) {
+    fn struct_bytes_min(&self, definition: &StructDef<'a>) -> Result<usize, String> {
+        let mut min_bytes = usize::MAX;
+        for version in
+            definition.versions.min..=definition.versions.max.min(self.message.versions.max)
+        {
             let flexible = self.message.flexible.contains(version);
             let mut bytes = usize::from(flexible);
-            for field in shape.fields {
+            for field in definition.fields {
                 if field.versions.contains(version) && field.tag.is_none() {
                     bytes += self.field_bytes_min(field, version, flexible)?;
                 }
             }
-            least = least.min(bytes);
+            min_bytes = min_bytes.min(bytes);
         }
-        Ok(if least == usize::MAX { 1 } else { least.max(1) })
+        Ok(if min_bytes == usize::MAX {
+            1
+        } else {
+            min_bytes.max(1)
+        })
     }
 
     fn field_bytes_min(
@@ -352,8 +367,8 @@ impl<'a> Emitter<'a> {
     }
 }
 
-fn label(shape: &StructDef<'_>, field: &Field) -> String {
-    format!("\"{}.{}\"", shape.name, field.name)
+fn label(definition: &StructDef<'_>, field: &Field) -> String {
+    format!("\"{}.{}\"", definition.name, field.name)
 }
 
 fn primitive(kind: &FieldType) -> &'static str {
@@ -444,6 +459,3 @@ fn describe(field: &Field) -> String {
     text.push('.');
     text
 }
-// RENAME all shape definition
-// RENAME all what noun
-// RENAME all least min_bytes

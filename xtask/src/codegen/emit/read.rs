@@ -12,21 +12,21 @@ impl Emitter<'_> {
     pub(super) fn read_field(
         &self,
         code: &mut String,
-        shape: &StructDef<'_>,
+        definition: &StructDef<'_>,
         field: &Field,
     ) -> Result<(), String> {
         let versions = self.untagged_versions(field)?;
-        let condition = condition(versions, shape.versions);
+        let condition = condition(versions, definition.versions);
         if condition == Condition::Never {
             return Ok(());
         }
-        let flexible = self.flexible_expression(shape, field);
-        let present = versions.intersect(shape.versions);
+        let flexible = self.flexible_expression(definition, field);
+        let present = versions.intersect(definition.versions);
         let read = |nullability| {
-            self.read_expression(shape, field, flexible, nullability, Section::Regular)
+            self.read_expression(definition, field, flexible, nullability, Section::Regular)
         };
         let nullable = self.nullable_condition(field, present);
-        let expression = match (self.is_nullable(shape, field), nullable) {
+        let expression = match (self.is_nullable(definition, field), nullable) {
             (false, _) => format!("{}?", read(Nullability::Never)?),
             (true, Condition::Always) => format!("{}?", read(Nullability::Nullable)?),
             (true, Condition::Never) => format!("Some({}?)", read(Nullability::Required)?),
@@ -56,13 +56,13 @@ impl Emitter<'_> {
 
     fn read_expression(
         &self,
-        shape: &StructDef<'_>,
+        definition: &StructDef<'_>,
         field: &Field,
         flexible: &str,
         nullability: Nullability,
         section: Section,
     ) -> Result<String, String> {
-        let label = label(shape, field);
+        let label = label(definition, field);
         let nullable = nullability == Nullability::Nullable;
         let prefix = if nullable { "nullable_" } else { "" };
         Ok(match &field.kind {
@@ -78,8 +78,8 @@ impl Emitter<'_> {
             FieldType::Records => format!("reader.{prefix}records({label}, {flexible})"),
             FieldType::Array(element) => match element.as_ref() {
                 FieldType::Struct(name) => {
-                    let least = self.struct_bytes_min(self.find_struct(name)?)?;
-                    format!("reader.{prefix}structs({label}, {flexible}, {least}, version)")
+                    let min_bytes = self.struct_bytes_min(self.find_struct(name)?)?;
+                    format!("reader.{prefix}structs({label}, {flexible}, {min_bytes}, version)")
                 }
                 FieldType::Array(_) | FieldType::Records => {
                     return Err("arrays of arrays or records are not supported".into());
@@ -91,25 +91,32 @@ impl Emitter<'_> {
         })
     }
 
-    pub(super) fn read_tags(&self, code: &mut String, shape: &StructDef<'_>) -> Result<(), String> {
-        let flexible = condition(self.message.flexible, shape.versions);
+    pub(super) fn read_tags(
+        &self,
+        code: &mut String,
+        definition: &StructDef<'_>,
+    ) -> Result<(), String> {
+        let flexible = condition(self.message.flexible, definition.versions);
         if flexible == Condition::Never {
             return Ok(());
         }
         let mut arms = String::new();
-        for field in shape.fields {
+        for field in definition.fields {
             let Some((tag, tagged)) = field.tag else {
                 continue;
             };
             let present = tagged
-                .intersect(shape.versions)
+                .intersect(definition.versions)
                 .intersect(self.message.flexible);
-            let when = match condition(present, shape.versions.intersect(self.message.flexible)) {
+            let when = match condition(
+                present,
+                definition.versions.intersect(self.message.flexible),
+            ) {
                 Condition::Never => continue,
                 Condition::Always => String::new(),
                 Condition::When(when) => format!("if {when}"),
             };
-            let nullability = self.tagged_nullability(shape, field);
+            let nullability = self.tagged_nullability(definition, field);
             if nullability == Nullability::Nullable
                 && self.nullable_condition(field, present) != Condition::Always
             {
@@ -119,14 +126,14 @@ impl Emitter<'_> {
                 ));
             }
             let expression =
-                self.read_expression(shape, field, "true", nullability, Section::Tagged)?;
+                self.read_expression(definition, field, "true", nullability, Section::Tagged)?;
             let _ = writeln!(
                 arms,
                 "{tag} {when} => value.{} = {expression}?,",
                 field_name(field)
             );
         }
-        let name = shape.name;
+        let name = definition.name;
         let body = if arms.is_empty() {
             format!("reader.skip_tags(\"{name}\")?;")
         } else {
@@ -146,5 +153,3 @@ impl Emitter<'_> {
         .map_err(|e| e.to_string())
     }
 }
-// RENAME all shape definition
-// RENAME all least min_bytes

@@ -12,16 +12,16 @@ impl Emitter<'_> {
     pub(super) fn write_field(
         &self,
         code: &mut String,
-        shape: &StructDef<'_>,
+        definition: &StructDef<'_>,
         field: &Field,
     ) -> Result<(), String> {
         let versions = self.untagged_versions(field)?;
-        let flexible = self.flexible_expression(shape, field);
-        let present = versions.intersect(shape.versions);
+        let flexible = self.flexible_expression(definition, field);
+        let present = versions.intersect(definition.versions);
         let write = |nullability| {
-            self.write_expression(shape, field, flexible, nullability, Section::Regular)
+            self.write_expression(definition, field, flexible, nullability, Section::Regular)
         };
-        let statement = if self.is_nullable(shape, field) {
+        let statement = if self.is_nullable(definition, field) {
             match self.nullable_condition(field, present) {
                 Condition::Always => write(Nullability::Nullable)?,
                 Condition::Never => write(Nullability::Required)?,
@@ -36,21 +36,24 @@ impl Emitter<'_> {
         } else {
             write(Nullability::Never)?
         };
-        let otherwise = if field.ignorable {
+        let version_check = if field.ignorable {
             None
         } else {
-            let (set, label) = (self.is_set_expression(shape, field)?, label(shape, field));
+            let (set, label) = (
+                self.is_set_expression(definition, field)?,
+                label(definition, field),
+            );
             let error =
                 format!("return Err(EncodeError::NotInVersion {{ field: {label}, version }});");
             Some((set, error))
         };
         // Tagged fields are written by `write_tags`, so only their version check is emitted here.
-        let lacking = match field.tag {
-            Some((_, tagged)) => condition(tagged, shape.versions),
-            None => condition(versions, shape.versions),
+        let presence = match field.tag {
+            Some((_, tagged)) => condition(tagged, definition.versions),
+            None => condition(versions, definition.versions),
         };
         let tagged = field.tag.is_some();
-        match (lacking, otherwise) {
+        match (presence, version_check) {
             (Condition::Always, _) if tagged => {}
             (Condition::Always, _) => {
                 let _ = writeln!(code, "{statement}");
@@ -78,21 +81,21 @@ impl Emitter<'_> {
 
     fn write_expression(
         &self,
-        shape: &StructDef<'_>,
+        definition: &StructDef<'_>,
         field: &Field,
         flexible: &str,
         nullability: Nullability,
         section: Section,
     ) -> Result<String, String> {
-        let label = label(shape, field);
-        let place = format!("self.{}", field_name(field));
+        let label = label(definition, field);
+        let access = format!("self.{}", field_name(field));
         let nullable = nullability == Nullability::Nullable;
         let prefix = if nullable { "nullable_" } else { "" };
         // A reference to the value, wrapped in an `Option` if it is nullable in this version.
         let value = match nullability {
-            Nullability::Nullable => format!("{place}.as_ref()"),
-            Nullability::Required => format!("required({label}, version, {place}.as_ref())?"),
-            Nullability::Never => format!("&{place}"),
+            Nullability::Nullable => format!("{access}.as_ref()"),
+            Nullability::Required => format!("required({label}, version, {access}.as_ref())?"),
+            Nullability::Never => format!("&{access}"),
         };
         Ok(match &field.kind {
             FieldType::Struct(_) if nullable && section == Section::Tagged => {
@@ -104,7 +107,7 @@ impl Emitter<'_> {
             FieldType::Struct(_) if nullability == Nullability::Required => {
                 format!("{value}.write(writer, version)?;")
             }
-            FieldType::Struct(_) => format!("{place}.write(writer, version)?;"),
+            FieldType::Struct(_) => format!("{access}.write(writer, version)?;"),
             FieldType::String => format!("writer.{prefix}text({label}, {flexible}, {value})?;"),
             FieldType::Bytes => format!("writer.{prefix}bytes({label}, {flexible}, {value})?;"),
             FieldType::Records => format!("writer.{prefix}records({label}, {flexible}, {value})?;"),
@@ -114,37 +117,40 @@ impl Emitter<'_> {
                 }
                 _ => format!("writer.{prefix}values({label}, {flexible}, {value})?;"),
             },
-            kind => format!("writer.{}({place});", primitive(kind)),
+            kind => format!("writer.{}({access});", primitive(kind)),
         })
     }
 
     pub(super) fn write_tags(
         &self,
         code: &mut String,
-        shape: &StructDef<'_>,
+        definition: &StructDef<'_>,
     ) -> Result<(), String> {
-        let flexible = condition(self.message.flexible, shape.versions);
+        let flexible = condition(self.message.flexible, definition.versions);
         if flexible == Condition::Never {
             return Ok(());
         }
         let mut tagged: Vec<(u32, &Field, Versions)> = Vec::new();
-        for field in shape.fields {
+        for field in definition.fields {
             if let Some((tag, versions)) = field.tag {
-                tagged.push((tag, field, versions.intersect(shape.versions)));
+                tagged.push((tag, field, versions.intersect(definition.versions)));
             }
         }
         tagged.sort_by_key(|(tag, ..)| *tag);
         let mut fields = String::new();
         for (tag, field, versions) in tagged {
-            let when = match condition(versions, shape.versions.intersect(self.message.flexible)) {
+            let when = match condition(
+                versions,
+                definition.versions.intersect(self.message.flexible),
+            ) {
                 Condition::Never => continue,
                 Condition::Always => String::new(),
                 Condition::When(when) => format!("{when} && "),
             };
-            let nullability = self.tagged_nullability(shape, field);
+            let nullability = self.tagged_nullability(definition, field);
             let statement =
-                self.write_expression(shape, field, "true", nullability, Section::Tagged)?;
-            let set = self.is_set_expression(shape, field)?;
+                self.write_expression(definition, field, "true", nullability, Section::Tagged)?;
+            let set = self.is_set_expression(definition, field)?;
             let set = if when.is_empty() || !set.contains("||") {
                 set
             } else {
@@ -168,7 +174,3 @@ impl Emitter<'_> {
         .map_err(|e| e.to_string())
     }
 }
-// RENAME all shape definition
-// RENAME all place access
-// RENAME all lacking presence
-// RENAME all otherwise version_check

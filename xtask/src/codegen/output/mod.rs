@@ -48,36 +48,36 @@ const COORDINATORS: [(&str, &str); 3] = [
 pub(crate) fn generate_files(root: &Path) -> Result<Files, String> {
     let mut files = Files::new();
     let apis = read_apis(root)?;
-    let mut every = Vec::new();
+    let mut all_messages = Vec::new();
     for (request, response) in &apis {
-        let module = emit::snake_case(stem(request));
+        let module = emit::snake_case(base_name(request));
         files.insert(
             protocol_path(&format!("messages/{module}.rs")),
             api_file(request, response)?,
         );
-        every.extend([
+        all_messages.extend([
             ("messages", request.clone()),
             ("messages", response.clone()),
         ]);
     }
     files.insert(protocol_path("messages/mod.rs"), messages_mod(&apis));
     files.insert(protocol_path("records/mod.rs"), records::records_mod());
-    for (family, what) in SINGLE_FILE_FAMILIES {
+    for (family, description) in SINGLE_FILE_FAMILIES {
         let messages = read_family(root, family)?;
         files.insert(
             protocol_path(&format!("records/{family}.rs")),
-            family_file(what, &messages)?,
+            family_file(description, &messages)?,
         );
-        every.extend(messages.into_iter().map(|message| (family, message)));
+        all_messages.extend(messages.into_iter().map(|message| (family, message)));
     }
     for (family, topic) in COORDINATORS {
         let messages = read_family(root, family)?;
         records::add_coordinator_files(&mut files, family, topic, &messages)?;
-        every.extend(messages.into_iter().map(|message| (family, message)));
+        all_messages.extend(messages.into_iter().map(|message| (family, message)));
     }
     files.insert(protocol_path("mod.rs"), GENERATED_MOD.into());
     files.insert(protocol_path("api_key.rs"), api_key_file(&apis)?);
-    files.insert(protocol_path("every.rs"), for_each_macros(&every));
+    files.insert(protocol_path("every.rs"), for_each_macros(&all_messages));
     records::add_metadata_files(
         &mut files,
         &read_schema(root, "crates/formats/metadata/schemas/records.schema")?,
@@ -116,8 +116,7 @@ fn read_schema(root: &Path, path: &str) -> Result<Vec<Message>, String> {
     parse(&text).map_err(|e| format!("{path}: {e}"))
 }
 
-// RENAME stem base_name
-fn stem(message: &Message) -> &str {
+fn base_name(message: &Message) -> &str {
     let name = message.name.as_str();
     ["Request", "Response", "Key", "Value"]
         .iter()
@@ -160,7 +159,7 @@ fn family_file(doc: &str, messages: &[Message]) -> Result<String, String> {
 }
 
 fn api_file(request: &Message, response: &Message) -> Result<String, String> {
-    let api = stem(request);
+    let api = base_name(request);
     let modules = [
         ("request".to_owned(), request),
         ("response".to_owned(), response),
@@ -183,7 +182,7 @@ fn messages_mod(apis: &[(Message, Message)]) -> String {
     let mut code = String::from("//! Requests and responses, one module for each API.\n\n");
     let mut modules = BTreeMap::new();
     for (request, response) in apis {
-        modules.insert(emit::snake_case(stem(request)), (request, response));
+        modules.insert(emit::snake_case(base_name(request)), (request, response));
     }
     for module in modules.keys() {
         let _ = writeln!(code, "pub mod {module};");
@@ -236,7 +235,7 @@ fn api_key_file(apis: &[(Message, Message)]) -> Result<String, String> {
     );
     for (request, _) in apis {
         let key = request.key.ok_or("a request without a key")?;
-        let _ = writeln!(code, "/// Key {key}.\n{} = {key},", stem(request));
+        let _ = writeln!(code, "/// Key {key}.\n{} = {key},", base_name(request));
     }
     code.push_str("}\n\npub(crate) const ROWS: &[Row] = &[\n");
     for (request, _) in apis {
@@ -268,7 +267,7 @@ fn api_key_file(apis: &[(Message, Message)]) -> Result<String, String> {
              {min}, highest: {highest}, unstable: {unstable} }}, flexible_from: {flexible}, \
              listeners: &[{}] }},",
             listeners.join(", "),
-            name = stem(request),
+            name = base_name(request),
         );
     }
     code.push_str("];\n");
@@ -315,5 +314,3 @@ fn format_all(files: Files) -> Result<Files, String> {
     }
     Ok(formatted)
 }
-// RENAME all what description
-// RENAME all every all_messages

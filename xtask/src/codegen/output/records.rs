@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
-use super::{Files, IMPORTS, Message, emit, file_with_modules, protocol_path, stem};
+use super::{Files, IMPORTS, Message, base_name, emit, file_with_modules, protocol_path};
 
 /// Replacement text for each `@placeholder@` in a template.
 #[derive(Default)]
@@ -17,8 +17,8 @@ impl Placeholders {
     }
 
     fn fill(&self, template: &str) -> String {
-        let fill = |code: String, (place, text): (&&str, &String)| {
-            code.replace(&format!("@{place}@"), text.trim_end())
+        let fill = |code: String, (placeholder, text): (&&str, &String)| {
+            code.replace(&format!("@{placeholder}@"), text.trim_end())
         };
         self.0.iter().fold(template.to_owned(), fill)
     }
@@ -42,40 +42,40 @@ pub(super) fn add_coordinator_files(
             _ => pair.1 = Some(message),
         }
     }
-    let mut places = Placeholders::default();
-    places.add("topic", topic);
+    let mut placeholders = Placeholders::default();
+    placeholders.add("topic", topic);
     for (kind, pair) in pairs {
         let (Some(key), Some(value)) = pair else {
             return Err(format!("type {kind} lacks its key or value"));
         };
-        let (name, module) = (stem(key), emit::snake_case(stem(key)));
-        let what = format!("Record type {kind} of {topic}.");
+        let (name, module) = (base_name(key), emit::snake_case(base_name(key)));
+        let description = format!("Record type {kind} of {topic}.");
         let modules = [("key".to_owned(), key), ("value".to_owned(), value)];
         let path = protocol_path(&format!("records/{family}/{module}.rs"));
-        files.insert(path, file_with_modules(&what, &modules)?);
+        files.insert(path, file_with_modules(&description, &modules)?);
         let (key, value) = (&key.name, &value.name);
-        places.add("modules", &format!("/// {what}\npub mod {module};"));
-        places.add("uses", &format!("pub use {module}::{{{key}, {value}}};"));
-        places.add("key_variants", &format!("/// Type {kind}.\n{name}({key}),"));
-        places.add(
+        placeholders.add("modules", &format!("/// {description}\npub mod {module};"));
+        placeholders.add("uses", &format!("pub use {module}::{{{key}, {value}}};"));
+        placeholders.add("key_variants", &format!("/// Type {kind}.\n{name}({key}),"));
+        placeholders.add(
             "value_variants",
             &format!("/// Type {kind}.\n{name}({value}),"),
         );
-        places.add("key_kind", &format!("Self::{name}(_) => {kind},"));
-        places.add(
+        placeholders.add("key_kind", &format!("Self::{name}(_) => {kind},"));
+        placeholders.add(
             "key_encode",
             &format!("Self::{name}(key) => encode_key(key),"),
         );
         let decode = |version| format!("Message::decode(&mut reader, {version})?");
-        places.add(
+        placeholders.add(
             "key_decode",
             &format!("{kind} => Key::{name}({}),", decode("0")),
         );
-        places.add(
+        placeholders.add(
             "value_decode",
             &format!("{kind} => Value::{name}({}),", decode("version")),
         );
-        places.add(
+        placeholders.add(
             "impls",
             &format!(
                 "impl CoordinatorKey for {key} {{\nconst TYPE: i16 = {kind};\ntype Value = \
@@ -83,7 +83,7 @@ pub(super) fn add_coordinator_files(
             ),
         );
     }
-    let code = places.fill(include_str!("../templates/coordinator.txt"));
+    let code = placeholders.fill(include_str!("../templates/coordinator.txt"));
     files.insert(protocol_path(&format!("records/{family}/mod.rs")), code);
     Ok(())
 }
@@ -113,7 +113,7 @@ pub(super) fn add_metadata_files(files: &mut Files, messages: &[Message]) -> Res
     for name in messages.iter().flat_map(emit::struct_names) {
         *count.entry(name).or_default() += 1;
     }
-    let mut places = Placeholders::default();
+    let mut placeholders = Placeholders::default();
     for message in messages {
         let name = &message.name;
         let kind = message.key.ok_or("a record without a type")?;
@@ -124,20 +124,20 @@ pub(super) fn add_metadata_files(files: &mut Files, messages: &[Message]) -> Res
         files.insert(path, head + &emit::generate_message(message)?);
         let mut exported = emit::struct_names(message);
         exported.retain(|name| count[name] == 1);
-        places.add("modules", &format!("/// Record {kind}.\npub mod {module};"));
-        places.add(
+        placeholders.add("modules", &format!("/// Record {kind}.\npub mod {module};"));
+        placeholders.add(
             "uses",
             &format!("pub use {module}::{{{}}};", exported.join(", ")),
         );
-        places.add("variants", &format!("/// Record {kind}.\n{short}({name}),"));
-        places.add("kinds", &format!("Self::{short}(_) => {kind},"));
-        places.add("names", &format!("Self::{short}(_) => \"{name}\","));
-        places.add("highest", &format!("{kind} => {name}::HIGHEST_VERSION,"));
+        placeholders.add("variants", &format!("/// Record {kind}.\n{short}({name}),"));
+        placeholders.add("kinds", &format!("Self::{short}(_) => {kind},"));
+        placeholders.add("names", &format!("Self::{short}(_) => \"{name}\","));
+        placeholders.add("highest", &format!("{kind} => {name}::HIGHEST_VERSION,"));
         let decode = "Message::decode(reader, version)?";
-        places.add("decode", &format!("{kind} => Self::{short}({decode}),"));
+        placeholders.add("decode", &format!("{kind} => Self::{short}({decode}),"));
         let encode = "record.encode(writer, version)";
-        places.add("encode", &format!("Self::{short}(record) => {encode},"));
-        places.add(
+        placeholders.add("encode", &format!("Self::{short}(record) => {encode},"));
+        placeholders.add(
             "from",
             &format!(
                 "impl From<{name}> for Record {{\nfn from(record: {name}) -> Self \
@@ -145,10 +145,7 @@ pub(super) fn add_metadata_files(files: &mut Files, messages: &[Message]) -> Res
             ),
         );
     }
-    let code = places.fill(include_str!("../templates/metadata.txt"));
+    let code = placeholders.fill(include_str!("../templates/metadata.txt"));
     files.insert("crates/formats/metadata/src/records/mod.rs".into(), code);
     Ok(())
 }
-// RENAME all places placeholders
-// RENAME all place placeholder
-// RENAME all what description

@@ -36,11 +36,11 @@ pub struct AuthorizerConfig {
 /// grant access to everyone.
 pub(crate) fn authorizer(
     read: &SettingsReader<'_, '_>,
-    on_zookeeper: bool,
+    is_zookeeper_mode: bool,
     errors: &mut Vec<ConfigError>,
 ) -> Option<AuthorizerConfig> {
     let class = read.static_text(CLASS)?;
-    let (expected, reason) = match (on_zookeeper, class) {
+    let (expected, reason) = match (is_zookeeper_mode, class) {
         (true, STANDARD) => (
             ACL_AUTHORIZER,
             "It is for clusters in KRaft mode, and zookeeper.connect keeps this one in ZooKeeper",
@@ -56,16 +56,19 @@ pub(crate) fn authorizer(
         let error = ConfigError::new(CLASS, Some(class), reason);
         errors.push(error.remedy(format!("Set {CLASS}={expected}")));
     }
-    let elsewhere = read.set.get(AUTHORIZER_ZOOKEEPER_URL).map(String::as_str);
-    if let Some(elsewhere) = elsewhere.filter(|it| Some(it.trim()) != read.static_text(CONNECT)) {
+    let url = read
+        .static_settings
+        .get(AUTHORIZER_ZOOKEEPER_URL)
+        .map(String::as_str);
+    if let Some(url) = url.filter(|it| Some(it.trim()) != read.static_text(CONNECT)) {
         let reason = "ACLs are kept where zookeeper.connect points";
-        let error = ConfigError::new(AUTHORIZER_ZOOKEEPER_URL, Some(elsewhere), reason);
+        let error = ConfigError::new(AUTHORIZER_ZOOKEEPER_URL, Some(url), reason);
         errors.push(error.remedy(format!(
             "Remove {AUTHORIZER_ZOOKEEPER_URL}, and copy the ACLs"
         )));
     }
     // ACLs written for a custom builder's principal names would match the wrong clients.
-    let builders = read.set.iter().filter(|(name, value)| {
+    let builders = read.static_settings.iter().filter(|(name, value)| {
         name.ends_with(BUILDER) && !value.is_empty() && *value != DEFAULT_BUILDER
     });
     errors.extend(builders.map(|(name, value)| {
@@ -130,25 +133,22 @@ mod tests {
 
     #[test]
     fn zookeeper_mode_accepts_acl_authorizer_on_same_ensemble() {
-        let of_kafka = "broker.id=1\n\
+        let kafka_config = "broker.id=1\n\
                         zookeeper.connect=zk/a\n\
                         authorizer.class.name=kafka.security.authorizer.AclAuthorizer\n";
         for more in ["", "authorizer.zookeeper.url=zk/a"] {
-            let config = check(&format!("{of_kafka}{more}")).expect("accepted");
+            let config = check(&format!("{kafka_config}{more}")).expect("accepted");
             assert!(config.authorizer.is_some());
         }
-        let refused = check(&format!("{of_kafka}authorizer.zookeeper.url=other"));
-        let refused = refused.expect_err("another ensemble");
-        assert!(
-            refused.contains("where zookeeper.connect points"),
-            "{refused}"
-        );
+        let error = check(&format!("{kafka_config}authorizer.zookeeper.url=other"));
+        let error = error.expect_err("another ensemble");
+        assert!(error.contains("where zookeeper.connect points"), "{error}");
     }
 
     #[test]
     fn unsupported_authorizer_settings_are_rejected() {
         let standard = format!("authorizer.class.name={}\n", super::STANDARD);
-        for (text, why) in [
+        for (text, expected_message) in [
             ("authorizer.class.name=a.B", "has no such authorizer"),
             (
                 "authorizer.class.name=kafka.security.authorizer.AclAuthorizer",
@@ -164,13 +164,8 @@ mod tests {
                 "Set authorizer.class.name=kafka.security.authorizer.AclAuthorizer",
             ),
         ] {
-            let refused = check(text).expect_err(text);
-            assert!(refused.contains(why), "{refused}");
+            let error = check(text).expect_err(text);
+            assert!(error.contains(expected_message), "{error}");
         }
     }
 }
-// RENAME all elsewhere url
-// RENAME all refused error
-// RENAME all why expected_message
-// RENAME all of_kafka kafka_config
-// RENAME all on_zookeeper is_zookeeper_mode

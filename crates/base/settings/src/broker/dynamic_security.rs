@@ -99,7 +99,7 @@ impl BrokerConfig {
             }
         }
         let read = SettingsReader {
-            set: &self.set,
+            static_settings: &self.static_settings,
             dynamic: &|key| resolved.get(key).or(dynamic.get(key)).map(String::as_str),
         };
         let mut errors = Vec::new();

@@ -28,7 +28,7 @@ impl BrokerConfig {
     pub fn password_encoder(&self) -> Option<PasswordEncoderConfig> {
         self.zookeeper.as_ref()?;
         let read = SettingsReader {
-            set: &self.set,
+            static_settings: &self.static_settings,
             dynamic: &|_| None,
         };
         let secret = |key| read.static_text(key).map(|text| Secret(text.to_owned()));

@@ -4,7 +4,7 @@
 use authentication::Mechanism;
 
 use super::options::JvmOptions;
-use super::{Usage, UsedListener, listener_value, value};
+use super::{SecurityUsage, UsedListener, listener_value, non_empty_value};
 use crate::error::ConfigError;
 use crate::jaas::{JaasFile, LoginModule};
 use crate::properties::Properties;
@@ -27,15 +27,15 @@ struct LoginConfig<'a> {
 /// ZooKeeper. As in Kafka, problems in the file are errors only if the node needs it.
 pub(super) fn apply_to_server(
     properties: &mut Properties,
-    usage: &Usage,
+    usage: &SecurityUsage,
     options: &JvmOptions,
-    elsewhere: &dyn HostEnvironment,
+    host: &dyn HostEnvironment,
     errors: &mut Vec<ConfigError>,
 ) {
     if !usage.uses(super::Feature::Login) {
         return;
     }
-    let Some(config) = LoginConfig::read(options, elsewhere).transpose() else {
+    let Some(config) = LoginConfig::read(options, host).transpose() else {
         return;
     };
     let config = config.as_ref().map_err(ConfigError::clone);
@@ -48,7 +48,7 @@ pub(super) fn apply_to_server(
         for mechanism in Mechanism::ALL {
             let name = mechanism.name().to_lowercase();
             let key = format!("{}{name}.{JAAS}", listener.prefix);
-            if value(properties, &key).is_some() {
+            if non_empty_value(properties, &key).is_some() {
                 continue;
             }
             let sections = [&format!("{}.KafkaServer", listener.name), "KafkaServer"];
@@ -64,7 +64,7 @@ pub(super) fn apply_to_server(
     }
     let is_disabled = options.get("zookeeper.sasl.client");
     let is_disabled = is_disabled.is_some_and(|value| value.eq_ignore_ascii_case("false"));
-    if usage.zookeeper && !is_disabled && value(properties, zookeeper::USER).is_none() {
+    if usage.zookeeper && !is_disabled && non_empty_value(properties, zookeeper::USER).is_none() {
         let result = config.and_then(|config| config.apply_to_zookeeper(properties));
         result.unwrap_or_else(report);
     }
@@ -74,11 +74,12 @@ pub(super) fn apply_to_server(
 pub(super) fn apply_to_client(
     properties: &mut Properties,
     options: &JvmOptions,
-    elsewhere: &dyn HostEnvironment,
+    host: &dyn HostEnvironment,
 ) -> Result<(), ConfigError> {
-    if value(properties, JAAS).is_none()
-        && let Some(mechanism) = value(properties, "sasl.mechanism").and_then(Mechanism::from_name)
-        && let Some(config) = LoginConfig::read(options, elsewhere)?
+    if non_empty_value(properties, JAAS).is_none()
+        && let Some(mechanism) =
+            non_empty_value(properties, "sasl.mechanism").and_then(Mechanism::from_name)
+        && let Some(config) = LoginConfig::read(options, host)?
         && let Some(module) = config.module(&["KafkaClient"], mechanism)?
     {
         properties.set(JAAS, module.to_text());
@@ -90,23 +91,25 @@ pub(super) fn apply_to_client(
 /// on other nodes.
 fn is_enabled(properties: &Properties, listener: &UsedListener, mechanism: Mechanism) -> bool {
     let enabled = listener_value(properties, &listener.prefix, "sasl.enabled.mechanisms");
-    let controllers = value(properties, "controller.listener.names").unwrap_or_default();
+    let controllers = non_empty_value(properties, "controller.listener.names").unwrap_or_default();
     let is_controller = list(controllers).any(|name| name.eq_ignore_ascii_case(&listener.name));
-    let own = value(properties, "sasl.mechanism.controller.protocol").filter(|_| is_controller);
-    let mut names = list(enabled.unwrap_or_default()).chain(own);
+    let controller_mechanism =
+        non_empty_value(properties, "sasl.mechanism.controller.protocol").filter(|_| is_controller);
+    let mut names = list(enabled.unwrap_or_default()).chain(controller_mechanism);
     names.any(|name| name == mechanism.name())
 }
 
 impl<'a> LoginConfig<'a> {
     fn read(
         options: &'a JvmOptions,
-        elsewhere: &dyn HostEnvironment,
+        host: &dyn HostEnvironment,
     ) -> Result<Option<Self>, ConfigError> {
-        let Some((path, text)) = options.read_file(LOGIN_CONFIG, elsewhere)? else {
+        let Some((path, text)) = options.read_file(LOGIN_CONFIG, host)? else {
             return Ok(None);
         };
         let path = path.display().to_string();
-        let file = JaasFile::parse(&text).map_err(|why| invalid(&path, &why))?;
+        let file =
+            JaasFile::parse(&text).map_err(|cause| invalid_jaas_file_error(&path, &cause))?;
         Ok(Some(Self {
             path,
             file,
@@ -129,8 +132,8 @@ impl<'a> LoginConfig<'a> {
         // GSSAPI.
         let is_known = |module: &&LoginModule| module.is_built_in() || module.is_kerberos();
         if let Some(module) = modules.iter().find(|module| !is_known(module)) {
-            let why = format!("section {name}: {} is not supported", module.class());
-            return Err(invalid(&self.path, &why).remedy(
+            let cause = format!("section {name}: {} is not supported", module.class());
+            return Err(invalid_jaas_file_error(&self.path, &cause).remedy(
                 "Use Kafka's PlainLoginModule, ScramLoginModule or OAuthBearerLoginModule",
             ));
         }
@@ -139,10 +142,10 @@ impl<'a> LoginConfig<'a> {
     }
 
     fn apply_to_zookeeper(&self, properties: &mut Properties) -> Result<(), ConfigError> {
-        let chosen = self.options.get(ZOOKEEPER_SECTION);
-        let name = chosen.unwrap_or("Client");
-        let error = |why: &str| {
-            invalid(&self.path, &format!("section {name} {why}")).remedy(format!(
+        let configured_section = self.options.get(ZOOKEEPER_SECTION);
+        let name = configured_section.unwrap_or("Client");
+        let error = |cause: &str| {
+            invalid_jaas_file_error(&self.path, &format!("section {name} {cause}")).remedy(format!(
                 "ZooKeeper logins use DIGEST-MD5: give the section a username and a password, or \
                  set {} and {}",
                 zookeeper::USER,
@@ -151,7 +154,7 @@ impl<'a> LoginConfig<'a> {
         };
         let module = match self.file.section(name) {
             Some([module, ..]) => module,
-            _ if chosen.is_some() => {
+            _ if configured_section.is_some() => {
                 return Err(error(&format!("of {ZOOKEEPER_SECTION} is missing")));
             }
             _ => return Ok(()),
@@ -171,10 +174,10 @@ impl<'a> LoginConfig<'a> {
 
     fn expand(&self, section: &str, mut module: LoginModule) -> Result<LoginModule, ConfigError> {
         for (key, value) in module.options_mut() {
-            value.0 = self.options.expand(&value.0).map_err(|why| {
-                invalid(
+            value.0 = self.options.expand(&value.0).map_err(|cause| {
+                invalid_jaas_file_error(
                     &self.path,
-                    &format!("section {section}, option {key}: {why}"),
+                    &format!("section {section}, option {key}: {cause}"),
                 )
             })?;
         }
@@ -182,12 +185,7 @@ impl<'a> LoginConfig<'a> {
     }
 }
 
-// RENAME invalid invalid_jaas_file_error
-fn invalid(path: &str, why: &str) -> ConfigError {
-    let reason = format!("The JAAS file {path} cannot be used: {why}");
+fn invalid_jaas_file_error(path: &str, cause: &str) -> ConfigError {
+    let reason = format!("The JAAS file {path} cannot be used: {cause}");
     ConfigError::new(LOGIN_CONFIG, None, reason)
 }
-// RENAME all elsewhere host
-// RENAME all why cause
-// RENAME all own controller_mechanism
-// RENAME all chosen configured_section

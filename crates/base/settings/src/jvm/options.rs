@@ -58,16 +58,16 @@ pub(super) struct JvmOptions(BTreeMap<String, Property>);
 impl JvmOptions {
     pub(super) fn read(
         program: Program,
-        elsewhere: &dyn HostEnvironment,
+        host: &dyn HostEnvironment,
         errors: &mut Vec<ConfigError>,
     ) -> Self {
         let mut options = Self::default();
         for (variable, splitting) in VARIABLES {
             let applies = program == Program::Server || variable != SERVER_ONLY;
-            if let Some(text) = elsewhere.variable(variable).filter(|_| applies)
-                && let Err(why) = options.add_variable(variable, &text, splitting, elsewhere)
+            if let Some(text) = host.variable(variable).filter(|_| applies)
+                && let Err(cause) = options.add_variable(variable, &text, splitting, host)
             {
-                let reason = format!("{variable} cannot be used: {why}");
+                let reason = format!("{variable} cannot be used: {cause}");
                 errors.push(ConfigError::new(variable, None, reason));
             }
         }
@@ -79,7 +79,7 @@ impl JvmOptions {
         variable: &str,
         text: &str,
         splitting: Splitting,
-        elsewhere: &dyn HostEnvironment,
+        host: &dyn HostEnvironment,
     ) -> Result<(), String> {
         let options = match splitting {
             Splitting::Shell => text.split_whitespace().map(unquote).collect(),
@@ -91,9 +91,9 @@ impl JvmOptions {
                 self.add(&option, variable);
                 continue;
             };
-            let text = elsewhere.file(Path::new(path));
+            let text = host.file(Path::new(path));
             let options = text.and_then(|text| split_quoted(&text, Comments::Enabled));
-            for option in options.map_err(|why| format!("options file {path}: {why}"))? {
+            for option in options.map_err(|cause| format!("options file {path}: {cause}"))? {
                 self.add(&option, path);
             }
         }
@@ -124,30 +124,30 @@ impl JvmOptions {
     pub(super) fn read_file(
         &self,
         name: &str,
-        elsewhere: &dyn HostEnvironment,
+        host: &dyn HostEnvironment,
     ) -> Result<Option<(PathBuf, String)>, ConfigError> {
         let Some(property) = self.0.get(name).filter(|it| !it.value.is_empty()) else {
             return Ok(None);
         };
-        let error = |why: String| {
+        let error = |cause: String| {
             let Property { value, source } = property;
-            let reason = format!("{name}={value} in {source} cannot be read: {why}");
+            let reason = format!("{name}={value} in {source} cannot be read: {cause}");
             ConfigError::new(name, None, reason).remedy("Correct the path, or remove the option")
         };
         let location = self.expand(&property.value).map_err(error)?;
         let location = location.strip_prefix('=').unwrap_or(&location);
         let path = location.strip_prefix("file://");
         let path = PathBuf::from(path.or(location.strip_prefix("file:")).unwrap_or(location));
-        let text = elsewhere.file(&path).map_err(error)?;
+        let text = host.file(&path).map_err(error)?;
         Ok(Some((path, text)))
     }
 
     /// Reads the file that overrides the JVM's security properties.
     pub(super) fn security_properties(
         &self,
-        elsewhere: &dyn HostEnvironment,
+        host: &dyn HostEnvironment,
     ) -> Result<BTreeMap<String, Property>, ConfigError> {
-        let Some((path, text)) = self.read_file(SECURITY_PROPERTIES, elsewhere)? else {
+        let Some((path, text)) = self.read_file(SECURITY_PROPERTIES, host)? else {
             return Ok(BTreeMap::new());
         };
         let source = format!("{} ({SECURITY_PROPERTIES})", path.display());
@@ -229,5 +229,3 @@ fn split_quoted(text: &str, comments: Comments) -> Result<Vec<String>, String> {
         None => Ok(options),
     }
 }
-// RENAME all elsewhere host
-// RENAME all why cause

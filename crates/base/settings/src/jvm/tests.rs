@@ -41,8 +41,8 @@ impl HostEnvironment for Host<'_> {
     }
 
     fn variable(&self, name: &str) -> Option<String> {
-        let found = self.0.iter().find(|(key, _)| *key == name);
-        found.map(|(_, value)| (*value).to_owned())
+        let entry = self.0.iter().find(|(key, _)| *key == name);
+        entry.map(|(_, value)| (*value).to_owned())
     }
 }
 
@@ -506,4 +506,3 @@ fn provider_allowlist_applies_to_clients_but_not_server_file() {
     let config = start(&settings, &format!("-D{key}=none"), "").expect("accepted");
     assert_eq!(config.static_value(key), Some("none"));
 }
-// RENAME all found entry

@@ -68,15 +68,17 @@ fn sasl_settings_apply_from_file_and_dynamically() {
 }
 
 #[test]
-// RENAME local own credentials
 fn inter_broker_credentials_come_from_listener_login_module() {
     let config = check(&format!("{INTER_BROKER}{SCRAM}")).expect("accepted");
-    let own = config.sasl["SASL_PLAINTEXT"]
+    let credentials = config.sasl["SASL_PLAINTEXT"]
         .client_credentials
         .as_ref()
         .expect("a login");
-    assert_eq!((&*own.user, &*own.password.0), ("node", "hunter2"));
-    assert_eq!(own.mechanism, Mechanism::Scram(Hash::Sha512));
+    assert_eq!(
+        (&*credentials.user, &*credentials.password.0),
+        ("node", "hunter2")
+    );
+    assert_eq!(credentials.mechanism, Mechanism::Scram(Hash::Sha512));
 
     // Switching the mechanism requires a login module for the new one.
     let dynamic = [
@@ -89,13 +91,14 @@ fn inter_broker_credentials_come_from_listener_login_module() {
         ),
     ];
     let changed = with_security(&config, &dynamic).expect("valid");
-    let own = changed.sasl["SASL_PLAINTEXT"].client_credentials.as_ref();
-    assert_eq!(own.map(|own| &*own.user), Some("other"));
+    let credentials = changed.sasl["SASL_PLAINTEXT"].client_credentials.as_ref();
+    assert_eq!(
+        credentials.map(|credentials| &*credentials.user),
+        Some("other")
+    );
 }
 
 #[test]
-// RENAME local own endpoint
-// RENAME local said is_reported
 fn oauthbearer_requires_keys_audience_and_issuer() {
     let tokens = "sasl.enabled.mechanisms=OAUTHBEARER\n\
         sasl.oauthbearer.jwks.endpoint.url=file:///etc/keys.json\n\
@@ -105,12 +108,15 @@ fn oauthbearer_requires_keys_audience_and_issuer() {
         sasl.oauthbearer.clock.skew.seconds=5\n\
         sasl.oauthbearer.sub.claim.name=client\n";
     let config = check(&format!("{NODE}{tokens}")).expect("accepted");
-    let known = config.sasl["CLIENTS"].tokens.as_ref().expect("tokens");
-    assert_eq!(known.keys, SigningKeys::File("/etc/keys.json".into()));
-    assert_eq!(known.rules.audiences, ["kafka", "other"]);
-    assert_eq!(known.rules.issuer.as_deref(), Some("https://login"));
-    assert_eq!(known.rules.clock_skew, Duration::from_secs(5));
-    assert_eq!(known.rules.name_claim, "client");
+    let token_config = config.sasl["CLIENTS"].tokens.as_ref().expect("tokens");
+    assert_eq!(
+        token_config.keys,
+        SigningKeys::File("/etc/keys.json".into())
+    );
+    assert_eq!(token_config.rules.audiences, ["kafka", "other"]);
+    assert_eq!(token_config.rules.issuer.as_deref(), Some("https://login"));
+    assert_eq!(token_config.rules.clock_skew, Duration::from_secs(5));
+    assert_eq!(token_config.rules.name_claim, "client");
 
     let any = tokens
         .replace(
@@ -122,10 +128,10 @@ fn oauthbearer_requires_keys_audience_and_issuer() {
             "sasl.oauthbearer.allow.unverified.issuer=true",
         );
     let config = check(&format!("{NODE}{any}")).expect("accepted");
-    let known = config.sasl["CLIENTS"].tokens.as_ref().expect("tokens");
-    assert!(known.rules.audiences.is_empty() && known.rules.issuer.is_none());
+    let token_config = config.sasl["CLIENTS"].tokens.as_ref().expect("tokens");
+    assert!(token_config.rules.audiences.is_empty() && token_config.rules.issuer.is_none());
 
-    for (was, is, why) in [
+    for (original, replacement, expected) in [
         ("file:///etc/keys.json", "", "url is missing"),
         (
             "file:///etc/keys.json",
@@ -150,18 +156,21 @@ fn oauthbearer_requires_keys_audience_and_issuer() {
             "Java class",
         ),
     ] {
-        let errors = check(&format!("{NODE}{}", tokens.replace(was, is))).expect_err(why);
-        let said = errors.iter().any(|error| error.to_string().contains(why));
-        assert!(said, "{why}: {errors:?}");
+        let errors =
+            check(&format!("{NODE}{}", tokens.replace(original, replacement))).expect_err(expected);
+        let is_reported = errors
+            .iter()
+            .any(|error| error.to_string().contains(expected));
+        assert!(is_reported, "{expected}: {errors:?}");
     }
-    let between =
+    let inter_broker =
         format!("{INTER_BROKER}{tokens}sasl.mechanism.inter.broker.protocol=OAUTHBEARER\n");
-    let between = between.replace("clients", "sasl_plaintext");
+    let inter_broker = inter_broker.replace("clients", "sasl_plaintext");
     let module = "listener.name.sasl_plaintext.oauthbearer.sasl.jaas.config=org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule \
                   required clientId=\"node\" clientSecret=\"hunter2\";\n";
     let tokens = "org.apache.kafka.sasl.oauthbearer.allowed.urls=https://login/token\n\
         sasl.oauthbearer.token.endpoint.url=https://login/token\n";
-    for (more, why) in [
+    for (more, expected) in [
         (String::new(), "sasl.jaas.config is missing"),
         (module.to_owned(), "token.endpoint.url is missing"),
         (
@@ -173,17 +182,16 @@ fn oauthbearer_requires_keys_audience_and_issuer() {
             "a client id and its secret only",
         ),
     ] {
-        let errors = check(&format!("{between}{more}")).expect_err(why);
-        assert!(errors[0].to_string().contains(why), "{errors:?}");
+        let errors = check(&format!("{inter_broker}{more}")).expect_err(expected);
+        assert!(errors[0].to_string().contains(expected), "{errors:?}");
     }
-    let config = check(&format!("{between}{module}{tokens}")).expect("accepted");
-    let own = config.sasl["SASL_PLAINTEXT"].token_endpoint.as_ref();
-    assert_eq!(own.map(|own| &*own.client_id), Some("node"));
+    let config = check(&format!("{inter_broker}{module}{tokens}")).expect("accepted");
+    let endpoint = config.sasl["SASL_PLAINTEXT"].token_endpoint.as_ref();
+    assert_eq!(endpoint.map(|endpoint| &*endpoint.client_id), Some("node"));
     assert!(!format!("{config:?}").contains("hunter2"));
 }
 
 #[test]
-// RENAME local said messages
 fn missing_empty_or_conflicting_sasl_settings_are_rejected() {
     let jaas = "listener.name.clients.plain.sasl.jaas.config=";
     let module = "org.apache.kafka.common.security.plain.PlainLoginModule required";
@@ -265,12 +273,12 @@ fn missing_empty_or_conflicting_sasl_settings_are_rejected() {
             "does not have it",
         ),
     ];
-    for (file, why) in cases {
-        let errors = check(&file).expect_err(why);
-        let said: Vec<String> = errors.iter().map(ToString::to_string).collect();
-        let said = said.join("\n");
-        assert!(said.contains(why), "{file}: {said}");
-        assert!(!said.contains("hunter2"), "{said}");
+    for (file, expected) in cases {
+        let errors = check(&file).expect_err(expected);
+        let messages: Vec<String> = errors.iter().map(ToString::to_string).collect();
+        let messages = messages.join("\n");
+        assert!(messages.contains(expected), "{file}: {messages}");
+        assert!(!messages.contains("hunter2"), "{messages}");
     }
 }
 
@@ -304,23 +312,23 @@ fn inter_broker_listener_error_is_reported_once() {
 }
 
 #[test]
-// RENAME local own file
 fn kerberos_settings_are_ignored_unless_gssapi_is_enabled() {
     let kerberos = "sasl.kerberos.service.name=kafka\n\
                     sasl.mechanism.inter.broker.protocol=GSSAPI\n\
                     listener.name.clients.gssapi.sasl.jaas.config=com.sun.security.auth.module.Krb5LoginModule \
                     required useKeyTab=true;\n";
     // GSSAPI is the default for all listeners.
-    for for_all in ["", "sasl.enabled.mechanisms=GSSAPI\n"] {
-        let own = format!("{NODE}{kerberos}{for_all}listener.name.clients.{PLAIN}");
-        let warnings = warnings_of(&own);
+    for global_setting in ["", "sasl.enabled.mechanisms=GSSAPI\n"] {
+        let file = format!("{NODE}{kerberos}{global_setting}listener.name.clients.{PLAIN}");
+        let warnings = warnings_of(&file);
         assert_eq!(warnings.len(), 2, "{warnings:?}");
         assert!(
             warnings
                 .iter()
                 .all(|it| it.contains("has no effect") && it.contains("Kerberos"))
         );
-        let errors = check(&format!("{NODE}{kerberos}{for_all}")).expect_err("GSSAPI is enabled");
+        let errors =
+            check(&format!("{NODE}{kerberos}{global_setting}")).expect_err("GSSAPI is enabled");
         assert!(errors[0].reason.contains("Kerberos"), "{errors:?}");
     }
 }
@@ -342,9 +350,3 @@ fn built_in_oauth_classes_cause_no_warning() {
         assert_eq!(warnings_of(&custom).len(), 1);
     }
 }
-// RENAME all known token_config
-// RENAME all why expected
-// RENAME all was original
-// RENAME all is replacement
-// RENAME all between inter_broker
-// RENAME all for_all global_setting

@@ -51,7 +51,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         ),
     Setting::broker("offsets.topic.segment.bytes", Kind::Int, Some("104857600"))
         .at_least(1048576)
-        .raised_from(1)
+        .legacy_minimum(1)
         .high()
         .doc("Segment size of the offsets topic."),
     Setting::broker("offsets.topic.compression.codec", Kind::Int, Some("0"))

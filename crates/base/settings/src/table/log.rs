@@ -31,7 +31,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         .doc("Number of logs per directory that are recovered concurrently."),
     Setting::broker("log.segment.bytes", Kind::Int, Some("1073741824"))
         .at_least(1048576)
-        .raised_from(14)
+        .legacy_minimum(14)
         .high()
         .cluster_wide()
         .doc("Segment size at which a new segment is rolled."),

@@ -64,13 +64,13 @@ pub fn broker_setting(name: &str) -> Option<&'static Setting> {
 /// overrides.
 pub(crate) fn listener_setting(name: &str) -> Option<&'static Setting> {
     let (_, key) = name.strip_prefix("listener.name.")?.split_once('.')?;
-    let of_mechanism = || {
+    let mechanism_setting = || {
         let (mechanism, key) = key.split_once('.')?;
         let mechanism = mechanism.to_uppercase();
         let is_known = Mechanism::from_name(&mechanism).is_some() || mechanism == "GSSAPI";
         broker_setting(key).filter(|_| is_known)
     };
-    broker_setting(key).or_else(of_mechanism)
+    broker_setting(key).or_else(mechanism_setting)
 }
 
 pub fn topic_setting(name: &str) -> Option<&'static Setting> {
@@ -121,4 +121,3 @@ mod tests {
         }
     }
 }
-// RENAME all of_mechanism mechanism_setting

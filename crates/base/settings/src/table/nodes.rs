@@ -160,7 +160,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         .doc("Directory of the metadata log. Defaults to the first entry of log.dirs."),
     Setting::broker("metadata.log.segment.bytes", Kind::Int, Some("1073741824"))
         .at_least(8388608)
-        .raised_from(12)
+        .legacy_minimum(12)
         .high()
         .doc("Segment size at which the metadata log rolls a new segment."),
     Setting::broker("metadata.log.segment.ms", Kind::Long, Some("604800000"))

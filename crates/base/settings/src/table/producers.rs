@@ -109,7 +109,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         Some("104857600"),
     )
     .at_least(1048576)
-    .raised_from(1)
+    .legacy_minimum(1)
     .high()
     .doc("Segment size of __transaction_state."),
     Setting::broker(
@@ -219,7 +219,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         Some("104857600"),
     )
     .at_least(1048576)
-    .raised_from(1)
+    .legacy_minimum(1)
     .high()
     .doc("Segment size of __share_group_state."),
     Setting::broker("share.coordinator.threads", Kind::Int, Some("1"))

@@ -77,7 +77,7 @@ pub(crate) const REMOVED: &[(&str, &str)] = &[
 /// Returns the warning text for a removed setting, or `None` for any other key.
 pub(crate) fn removal_reason(key: &str) -> Option<&'static str> {
     let removed = REMOVED.iter().find(|(name, _)| *name == key);
-    removed.map(|(_, why)| *why)
+    removed.map(|(_, reason)| *reason)
 }
 
 #[cfg(test)]
@@ -88,15 +88,16 @@ mod tests {
     #[test]
     fn removed_settings_are_sorted_and_replacements_exist() {
         assert!(REMOVED.is_sorted());
-        for (key, why) in REMOVED {
+        for (key, reason) in REMOVED {
             assert!(broker_setting(key).is_none(), "{key} is a setting");
-            let words = why.split([' ', ':', ',']);
+            let words = reason.split([' ', ':', ',']);
             let keys = words.filter(|word| word.contains('.') && !word.ends_with(".version"));
-            for named in keys {
-                assert!(broker_setting(named).is_some(), "{key}: {named}");
+            for replacement in keys {
+                assert!(
+                    broker_setting(replacement).is_some(),
+                    "{key}: {replacement}"
+                );
             }
         }
     }
 }
-// RENAME all why reason
-// RENAME all named replacement

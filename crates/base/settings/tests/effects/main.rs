@@ -11,7 +11,7 @@ mod transactions;
 use std::fs;
 use std::path::Path;
 
-use proof::Proof;
+use proof::Coverage;
 use settings::{Scope, Setting, Treatment, UpdateMode, broker_settings, topic_settings};
 use table::PROOFS;
 
@@ -41,7 +41,7 @@ fn every_supported_setting_has_test_of_its_effect() {
         transactions::PROOFS,
     ]
     .concat();
-    let problems = problems(&settings, &proofs, read);
+    let problems = find_coverage_problems(&settings, &proofs, read);
     // Run with `--nocapture` to print the coverage table.
     for proof in &proofs {
         for key in proof.keys {
@@ -62,23 +62,22 @@ fn levels(setting: &Setting) -> &'static [Level] {
     }
 }
 
-// RENAME problems find_coverage_problems
-fn problems(
+fn find_coverage_problems(
     settings: &[&Setting],
-    proofs: &[Proof],
+    proofs: &[Coverage],
     read: impl Fn(&str) -> Option<String>,
 ) -> Vec<String> {
     let mut problems = Vec::new();
     for setting in settings {
         let name = setting.name;
-        let proves = |level| {
+        let is_covered = |level| {
             let mut proofs = proofs.iter();
             proofs.any(|proof| proof.levels.contains(&level) && proof.keys.contains(&name))
         };
         let missing: Vec<Level> = levels(setting)
             .iter()
             .copied()
-            .filter(|level| !proves(*level))
+            .filter(|level| !is_covered(*level))
             .collect();
         if !missing.is_empty() {
             problems.push(format!(
@@ -96,7 +95,7 @@ fn problems(
 
 /// Returns the problems of one entry: tests that do not exist, and keys that the tests do not set.
 fn check_proof(
-    proof: &Proof,
+    proof: &Coverage,
     settings: &[&Setting],
     read: impl Fn(&str) -> Option<String>,
 ) -> Vec<String> {
@@ -114,7 +113,7 @@ fn check_proof(
         texts.push_str(&text);
     }
     for key in proof.keys {
-        let known = |setting: &&&Setting| {
+        let is_supported = |setting: &&&Setting| {
             let has_level = proof
                 .levels
                 .iter()
@@ -122,13 +121,13 @@ fn check_proof(
             setting.name == *key && has_level
         };
         // The test of a topic setting also covers its broker synonyms.
-        let comes_from = |setting: &&Setting| {
+        let is_synonym = |setting: &&Setting| {
             let mut synonyms = setting.synonyms.iter();
             synonyms.any(|(synonym, _)| synonym == key) && mentions_key(&texts, setting.name)
         };
-        if !settings.iter().any(|setting| known(&setting)) {
+        if !settings.iter().any(|setting| is_supported(&setting)) {
             problems.push(format!("{key} is not a supported setting on these levels"));
-        } else if !mentions_key(&texts, key) && !settings.iter().any(comes_from) {
+        } else if !mentions_key(&texts, key) && !settings.iter().any(is_synonym) {
             problems.push(format!("{:?} do not set {key}", proof.tests));
         }
     }
@@ -156,18 +155,17 @@ fn mentions_key(text: &str, key: &str) -> bool {
     })
 }
 
-// RENAME TEST TEST_SOURCE
-const TEST: &str = "#[test]\nfn it_ends() {\n    run(\"group.max.size=1\");\n}\n";
+const TEST_SOURCE: &str = "#[test]\nfn it_ends() {\n    run(\"group.max.size=1\");\n}\n";
 
-fn problems_for(settings: &[&str], proof: &Proof) -> Vec<String> {
+fn problems_for(settings: &[&str], proof: &Coverage) -> Vec<String> {
     let setting = |name: &&str| broker_settings().find(|setting| setting.name == *name);
     let settings: Vec<&Setting> = settings.iter().filter_map(setting).collect();
-    let read = |path: &str| (path == "a.rs").then(|| TEST.to_owned());
-    problems(&settings, std::slice::from_ref(proof), read)
+    let read = |path: &str| (path == "a.rs").then(|| TEST_SOURCE.to_owned());
+    find_coverage_problems(&settings, std::slice::from_ref(proof), read)
 }
 
-fn proof(test: &'static [&'static str], keys: &'static [&'static str]) -> Proof {
-    Proof {
+fn proof(test: &'static [&'static str], keys: &'static [&'static str]) -> Coverage {
+    Coverage {
         tests: test,
         levels: &[Level::File],
         keys,
@@ -184,11 +182,11 @@ fn setting_without_test_is_reported() {
         name: "planted",
         ..*size.expect("it is there")
     };
-    let read = |_: &str| Some(TEST.to_owned());
-    let missing = problems(&[&planted], &[], read);
+    let read = |_: &str| Some(TEST_SOURCE.to_owned());
+    let missing = find_coverage_problems(&[&planted], &[], read);
     assert!(missing[0].contains("effect of planted"), "{missing:?}");
     let claimed = proof(&["a.rs::it_ends"], &["planted"]);
-    let claimed = problems(&[&planted], &[claimed], read);
+    let claimed = find_coverage_problems(&[&planted], &[claimed], read);
     assert!(claimed[0].contains("do not set planted"), "{claimed:?}");
     // An ignored setting needs no test.
     assert_eq!(
@@ -210,9 +208,9 @@ fn dynamic_setting_needs_test_at_every_level() {
 
 #[test]
 fn entry_with_missing_test_or_ignored_setting_is_reported() {
-    let gone = proof(&["a.rs::it_ended"], &["group.max.size"]);
+    let missing_test = proof(&["a.rs::it_ended"], &["group.max.size"]);
     assert_eq!(
-        problems_for(&["group.max.size"], &gone),
+        problems_for(&["group.max.size"], &missing_test),
         ["a.rs::it_ended: there is no such test"]
     );
     let ignored = proof(&["a.rs::it_ends"], &["num.io.threads"]);
@@ -233,7 +231,3 @@ fn key_does_not_match_inside_longer_key() {
         "segment.bytes"
     ));
 }
-// RENAME all known is_supported
-// RENAME all comes_from is_synonym
-// RENAME all proves is_covered
-// RENAME all gone missing_test

@@ -1,8 +1,8 @@
 //! The tests that cover authorization settings.
 
-use super::proof::{Proof, in_file};
+use super::proof::{Coverage, static_settings};
 
-pub(super) const PROOFS: &[Proof] = &[in_file(
+pub(super) const PROOFS: &[Coverage] = &[static_settings(
     &[
         "crates/highwater/tests/permissions.rs::acls_allow_and_deny_client_operations",
         "crates/highwater/tests/permissions.\

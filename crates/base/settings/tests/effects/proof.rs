@@ -4,8 +4,7 @@ use super::Level::{self, AllBrokers, File, OneBroker, Topic};
 
 /// A set of tests and the settings whose effect they verify.
 #[derive(Clone)]
-// RENAME Proof Coverage
-pub(super) struct Proof {
+pub(super) struct Coverage {
     pub(super) tests: &'static [&'static str],
     /// The levels at which the tests set the keys.
     pub(super) levels: &'static [Level],
@@ -13,12 +12,11 @@ pub(super) struct Proof {
 }
 
 /// Creates an entry for static broker settings.
-// RENAME in_file static_settings
-pub(super) const fn in_file(
+pub(super) const fn static_settings(
     tests: &'static [&'static str],
     keys: &'static [&'static str],
-) -> Proof {
-    Proof {
+) -> Coverage {
+    Coverage {
         tests,
         levels: &[File],
         keys,
@@ -26,9 +24,11 @@ pub(super) const fn in_file(
 }
 
 /// Creates an entry for dynamic broker settings.
-// RENAME live dynamic_settings
-pub(super) const fn live(tests: &'static [&'static str], keys: &'static [&'static str]) -> Proof {
-    Proof {
+pub(super) const fn dynamic_settings(
+    tests: &'static [&'static str],
+    keys: &'static [&'static str],
+) -> Coverage {
+    Coverage {
         tests,
         levels: &[File, AllBrokers, OneBroker],
         keys,
@@ -36,12 +36,11 @@ pub(super) const fn live(tests: &'static [&'static str], keys: &'static [&'stati
 }
 
 /// Creates an entry for topic settings.
-// RENAME of_topics topic_overrides
-pub(super) const fn of_topics(
+pub(super) const fn topic_overrides(
     tests: &'static [&'static str],
     keys: &'static [&'static str],
-) -> Proof {
-    Proof {
+) -> Coverage {
+    Coverage {
         tests,
         levels: &[Topic],
         keys,

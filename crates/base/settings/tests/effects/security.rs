@@ -1,10 +1,10 @@
 //! The tests that cover encryption and authentication settings.
 
 use super::Level::{File, OneBroker};
-use super::proof::{Proof, in_file};
+use super::proof::{Coverage, static_settings};
 
-pub(super) const PROOFS: &[Proof] = &[
-    Proof {
+pub(super) const PROOFS: &[Coverage] = &[
+    Coverage {
         tests: &[
             "crates/base/settings/src/tls.rs::tls_settings_apply_from_file_and_dynamically",
             "crates/highwater/tests/tls.\
@@ -32,14 +32,14 @@ pub(super) const PROOFS: &[Proof] = &[
             "ssl.truststore.type",
         ],
     },
-    Proof {
+    Coverage {
         tests: &[
             "crates/highwater/tests/tls.rs::dynamic_change_of_certificate_names_must_be_allowed",
         ],
         levels: &[File],
         keys: &["ssl.allow.dn.changes", "ssl.allow.san.changes"],
     },
-    Proof {
+    Coverage {
         tests: &[
             "crates/base/settings/src/sasl/tests.rs::sasl_settings_apply_from_file_and_dynamically",
             "crates/base/settings/src/sasl/tests.\
@@ -56,7 +56,7 @@ pub(super) const PROOFS: &[Proof] = &[
             "sasl.mechanism.inter.broker.protocol",
         ],
     },
-    in_file(
+    static_settings(
         &[
             "testing/simulator/tests/clusters/dynamic_security.\
              rs::zookeeper_passwords_are_encrypted_with_per_broker_secret",
@@ -72,7 +72,7 @@ pub(super) const PROOFS: &[Proof] = &[
             "password.encoder.secret",
         ],
     ),
-    in_file(
+    static_settings(
         &[
             "crates/highwater/tests/sasl.rs::plain_accepts_only_valid_credentials",
             "crates/highwater/tests/sasl.rs::nodes_authenticate_to_each_other_with_scram",
@@ -87,7 +87,7 @@ pub(super) const PROOFS: &[Proof] = &[
             "sasl.server.max.receive.size",
         ],
     ),
-    in_file(
+    static_settings(
         &[
             "crates/base/settings/src/sasl/tests.rs::oauthbearer_requires_keys_audience_and_issuer",
             "crates/security/logins/src/tests.rs::oauth_session_lasts_until_token_expires",
@@ -104,7 +104,7 @@ pub(super) const PROOFS: &[Proof] = &[
             "sasl.oauthbearer.sub.claim.name",
         ],
     ),
-    in_file(
+    static_settings(
         &[
             "crates/base/settings/src/sasl/tests.rs::oauthbearer_requires_keys_audience_and_issuer",
             "crates/highwater/src/server/oauth/tests.\
@@ -131,7 +131,7 @@ pub(super) const PROOFS: &[Proof] = &[
             "sasl.oauthbearer.token.endpoint.url",
         ],
     ),
-    in_file(
+    static_settings(
         &["crates/controller/controller/src/tests/delegation_tokens.\
            rs::token_is_renewable_up_to_max_lifetime_and_then_removed"],
         &[
@@ -141,12 +141,12 @@ pub(super) const PROOFS: &[Proof] = &[
             "delegation.token.secret.key",
         ],
     ),
-    in_file(
+    static_settings(
         &["crates/highwater/tests/sasl.\
            rs::principal_mapping_rules_and_config_providers_are_applied"],
         &["config.providers", "ssl.principal.mapping.rules"],
     ),
-    in_file(
+    static_settings(
         &[
             "crates/base/settings/src/jvm/tests.rs::default_trust_store_applies_if_no_other_is_set",
             "crates/base/settings/src/jvm/tests.rs::login_module_lists_restrict_mechanisms",

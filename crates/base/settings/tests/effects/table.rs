@@ -4,16 +4,15 @@
 //! together: the first checks that it is read from the properties file, and the last checks its
 //! effect.
 
-use super::proof::{Proof, in_file, live, of_topics};
+use super::proof::{Coverage, dynamic_settings, static_settings, topic_overrides};
 
 const TOPICS: &str =
-    "testing/simulator/tests/effects/topics.rs::topic_settings_apply_from_every_level";
+    "testing/simulator/tests/effects/topics.rs::topic_settings_apply_from_every_config_source";
 const COMPACTED: &str = "testing/simulator/tests/effects/compaction.\
                          rs::topic_compaction_settings_apply_from_every_level";
-const CLEANER: &str =
-    "testing/simulator/tests/effects/compaction.rs::log_cleaner_settings_apply_from_every_level";
+const CLEANER: &str = "testing/simulator/tests/effects/compaction.rs::log_cleaner_settings_apply_from_every_config_source";
 const MINIMUM: &str =
-    "testing/simulator/tests/effects/replication.rs::min_isr_applies_from_every_level";
+    "testing/simulator/tests/effects/replication.rs::min_isr_applies_from_every_config_source";
 const UNCLEAN: &str = "testing/simulator/tests/effects/replication.\
                        rs::unclean_election_setting_applies_from_every_level";
 const LIMITS: &str = "testing/simulator/tests/effects/dynamic_configs.\
@@ -21,8 +20,8 @@ const LIMITS: &str = "testing/simulator/tests/effects/dynamic_configs.\
 
 const DRIVER: &str = "crates/highwater/src/server/wiring.rs::network_settings_are_passed_to_driver";
 
-pub(super) const PROOFS: &[Proof] = &[
-    of_topics(
+pub(super) const PROOFS: &[Coverage] = &[
+    topic_overrides(
         &[TOPICS],
         &[
             "cleanup.policy",
@@ -48,7 +47,7 @@ pub(super) const PROOFS: &[Proof] = &[
             "segment.ms",
         ],
     ),
-    live(
+    dynamic_settings(
         &[TOPICS],
         &[
             "compression.gzip.level",
@@ -73,7 +72,7 @@ pub(super) const PROOFS: &[Proof] = &[
             "message.max.bytes",
         ],
     ),
-    in_file(
+    static_settings(
         &[TOPICS],
         &[
             "log.flush.scheduler.interval.ms",
@@ -83,7 +82,7 @@ pub(super) const PROOFS: &[Proof] = &[
             "log.roll.jitter.hours",
         ],
     ),
-    of_topics(
+    topic_overrides(
         &[COMPACTED],
         &[
             "delete.retention.ms",
@@ -92,7 +91,7 @@ pub(super) const PROOFS: &[Proof] = &[
             "min.compaction.lag.ms",
         ],
     ),
-    live(
+    dynamic_settings(
         &[COMPACTED],
         &[
             "log.cleaner.delete.retention.ms",
@@ -101,7 +100,7 @@ pub(super) const PROOFS: &[Proof] = &[
             "log.cleaner.min.compaction.lag.ms",
         ],
     ),
-    live(
+    dynamic_settings(
         &[CLEANER],
         &[
             "log.cleaner.backoff.ms",
@@ -111,12 +110,12 @@ pub(super) const PROOFS: &[Proof] = &[
             "log.cleaner.threads",
         ],
     ),
-    in_file(&[CLEANER], &["log.cleaner.enable"]),
-    of_topics(&[MINIMUM], &["min.insync.replicas"]),
-    live(&[MINIMUM], &["min.insync.replicas"]),
-    of_topics(&[UNCLEAN], &["unclean.leader.election.enable"]),
-    live(&[UNCLEAN], &["unclean.leader.election.enable"]),
-    in_file(
+    static_settings(&[CLEANER], &["log.cleaner.enable"]),
+    topic_overrides(&[MINIMUM], &["min.insync.replicas"]),
+    dynamic_settings(&[MINIMUM], &["min.insync.replicas"]),
+    topic_overrides(&[UNCLEAN], &["unclean.leader.election.enable"]),
+    dynamic_settings(&[UNCLEAN], &["unclean.leader.election.enable"]),
+    static_settings(
         &["testing/simulator/tests/effects/groups.\
            rs::join_is_rejected_outside_session_timeout_and_size_limits"],
         &[
@@ -125,21 +124,21 @@ pub(super) const PROOFS: &[Proof] = &[
             "group.max.size",
         ],
     ),
-    in_file(
+    static_settings(
         &["testing/simulator/tests/effects/groups.\
              rs::new_group_waits_for_initial_rebalance_delay"],
         &["group.initial.rebalance.delay.ms"],
     ),
-    in_file(
+    static_settings(
         &["testing/simulator/tests/effects/groups.rs::oversized_offset_metadata_is_rejected"],
         &["offset.metadata.max.bytes"],
     ),
-    in_file(
+    static_settings(
         &["testing/simulator/tests/effects/groups.\
            rs::offsets_topic_uses_configured_compression_codec"],
         &["offsets.topic.compression.codec"],
     ),
-    in_file(
+    static_settings(
         &["testing/simulator/tests/effects/groups.\
            rs::offsets_of_empty_group_expire_at_retention_check"],
         &[
@@ -147,17 +146,17 @@ pub(super) const PROOFS: &[Proof] = &[
             "offsets.retention.check.interval.ms",
         ],
     ),
-    in_file(
+    static_settings(
         &["testing/simulator/tests/effects/groups.\
            rs::coordinator_loads_offsets_in_chunks_of_load_buffer_size"],
         &["offsets.load.buffer.size"],
     ),
-    in_file(
+    static_settings(
         &["testing/simulator/tests/effects/groups.\
            rs::offset_commit_times_out_waiting_for_replicas"],
         &["offsets.commit.timeout.ms"],
     ),
-    in_file(
+    static_settings(
         &["testing/simulator/tests/effects/topic_creation.\
            rs::internal_topics_use_configured_settings"],
         &[
@@ -174,42 +173,42 @@ pub(super) const PROOFS: &[Proof] = &[
             "share.coordinator.state.topic.segment.bytes",
         ],
     ),
-    in_file(
+    static_settings(
         &["testing/simulator/tests/effects/topic_creation.\
            rs::new_topic_uses_default_partition_count_and_replication_factor"],
         &["num.partitions", "default.replication.factor"],
     ),
-    in_file(
+    static_settings(
         &["testing/simulator/tests/effects/topic_creation.\
            rs::unknown_topic_is_auto_created_unless_disabled"],
         &["auto.create.topics.enable"],
     ),
-    in_file(
+    static_settings(
         &["testing/simulator/tests/effects/topic_creation.\
            rs::topic_can_be_deleted_unless_disabled"],
         &["delete.topic.enable"],
     ),
-    in_file(
+    static_settings(
         &["testing/simulator/tests/effects/limits.\
            rs::fetch_response_is_limited_by_fetch_max_bytes"],
         &["fetch.max.bytes"],
     ),
-    in_file(
+    static_settings(
         &["testing/simulator/tests/effects/limits.\
            rs::fetch_session_is_not_created_without_cache_slots"],
         &["max.incremental.fetch.session.cache.slots"],
     ),
-    in_file(
+    static_settings(
         &["testing/simulator/tests/effects/limits.\
            rs::describe_topic_partitions_is_limited_by_partition_size_limit"],
         &["max.request.partition.size.limit"],
     ),
-    in_file(
+    static_settings(
         &["testing/simulator/tests/effects/limits.\
            rs::forwarded_request_fails_after_request_timeout"],
         &["request.timeout.ms"],
     ),
-    in_file(
+    static_settings(
         &["testing/simulator/tests/effects/replication.\
              rs::follower_fetches_use_configured_limits"],
         &[
@@ -219,27 +218,27 @@ pub(super) const PROOFS: &[Proof] = &[
             "replica.fetch.response.max.bytes",
         ],
     ),
-    in_file(
+    static_settings(
         &["testing/simulator/tests/effects/replication.\
            rs::follower_backs_off_between_connections_to_dead_leader"],
         &["replica.fetch.backoff.ms"],
     ),
-    in_file(
+    static_settings(
         &["testing/simulator/tests/effects/replication.\
            rs::follower_fetch_times_out_on_unresponsive_leader"],
         &["replica.socket.timeout.ms"],
     ),
-    in_file(
+    static_settings(
         &["testing/simulator/tests/effects/replication.\
            rs::lagging_follower_leaves_isr_after_max_lag_time"],
         &["replica.lag.time.max.ms"],
     ),
-    in_file(
+    static_settings(
         &["testing/simulator/tests/effects/replication.\
            rs::high_watermark_is_checkpointed_at_configured_interval"],
         &["replica.high.watermark.checkpoint.interval.ms"],
     ),
-    in_file(
+    static_settings(
         &["testing/simulator/tests/effects/replication.\
            rs::auto_rebalance_restores_preferred_leader_if_enabled"],
         &[
@@ -247,42 +246,42 @@ pub(super) const PROOFS: &[Proof] = &[
             "leader.imbalance.check.interval.seconds",
         ],
     ),
-    in_file(
+    static_settings(
         &["testing/simulator/tests/clusters/unclean_election.\
            rs::enabling_unclean_election_takes_effect_at_next_check"],
         &["unclean.leader.election.interval.ms"],
     ),
-    in_file(
+    static_settings(
         &["testing/simulator/tests/clusters/follower_reads.\
            rs::follower_serves_only_committed_records"],
         &["replica.selector.class"],
     ),
-    in_file(
+    static_settings(
         &["testing/simulator/tests/effects/controllers.\
            rs::unresponsive_active_controller_is_replaced_after_fetch_timeout"],
         &["controller.quorum.fetch.timeout.ms"],
     ),
-    in_file(
+    static_settings(
         &["testing/simulator/tests/effects/metadata_fetches.\
            rs::metadata_fetches_use_configured_max_bytes"],
         &["controller.quorum.fetch.max.bytes"],
     ),
-    in_file(
+    static_settings(
         &["testing/simulator/tests/effects/metadata_fetches.\
            rs::snapshot_fetches_use_configured_max_bytes"],
         &["controller.quorum.fetch.snapshot.max.bytes"],
     ),
-    in_file(
+    static_settings(
         &["testing/simulator/tests/effects/controllers.\
            rs::candidate_without_responses_retries_after_election_timeout"],
         &["controller.quorum.election.timeout.ms"],
     ),
-    in_file(
+    static_settings(
         &["testing/simulator/tests/effects/controllers.\
            rs::controller_backs_off_before_reconnecting_to_voter"],
         &["controller.quorum.retry.backoff.ms"],
     ),
-    in_file(
+    static_settings(
         &["testing/simulator/tests/effects/controllers.\
            rs::metadata_snapshot_is_triggered_by_size_or_time"],
         &[
@@ -290,40 +289,40 @@ pub(super) const PROOFS: &[Proof] = &[
             "metadata.log.max.snapshot.interval.ms",
         ],
     ),
-    in_file(
+    static_settings(
         &["testing/simulator/tests/effects/controllers.\
              rs::metadata_segment_rolls_by_time_or_size"],
         &["metadata.log.segment.ms", "metadata.log.segment.bytes"],
     ),
-    in_file(
+    static_settings(
         &["testing/simulator/tests/effects/controllers.\
            rs::paused_broker_is_fenced_after_session_and_killed_broker_at_once"],
         &["broker.session.timeout.ms", "highwater.fence.on.refused"],
     ),
-    in_file(
+    static_settings(
         &["testing/simulator/tests/effects/controllers.\
            rs::broker_sends_heartbeats_at_configured_interval"],
         &["broker.heartbeat.interval.ms"],
     ),
-    in_file(
+    static_settings(
         &["testing/simulator/tests/clusters/bootstrap.\
            rs::unregistered_broker_exits_after_registration_timeout"],
         &["initial.broker.registration.timeout.ms"],
     ),
-    in_file(
+    static_settings(
         &["testing/simulator/tests/clusters/bootstrap.\
            rs::broker_without_controlled_shutdown_stops_immediately"],
         &["controlled.shutdown.enable"],
     ),
-    in_file(
+    static_settings(
         &["testing/simulator/tests/effects/identity.rs::broker_uses_configured_id_and_rack"],
         &["node.id", "broker.id", "broker.rack"],
     ),
-    in_file(
+    static_settings(
         &["testing/simulator/tests/effects/identity.rs::node_runs_configured_roles"],
         &["process.roles"],
     ),
-    in_file(
+    static_settings(
         &["testing/simulator/tests/effects/identity.\
            rs::metadata_advertises_address_of_request_listener"],
         &[
@@ -332,7 +331,7 @@ pub(super) const PROOFS: &[Proof] = &[
             "listener.security.protocol.map",
         ],
     ),
-    in_file(
+    static_settings(
         &["testing/simulator/tests/effects/identity.\
            rs::replication_uses_configured_inter_broker_listener"],
         &[
@@ -340,7 +339,7 @@ pub(super) const PROOFS: &[Proof] = &[
             "security.inter.broker.protocol",
         ],
     ),
-    in_file(
+    static_settings(
         &["testing/simulator/tests/effects/identity.rs::quorum_consists_of_configured_voters"],
         &[
             "controller.listener.names",
@@ -348,12 +347,12 @@ pub(super) const PROOFS: &[Proof] = &[
             "controller.quorum.bootstrap.servers",
         ],
     ),
-    in_file(
+    static_settings(
         &["testing/simulator/tests/effects/identity.\
            rs::logs_and_metadata_are_stored_in_configured_directories"],
         &["log.dir", "log.dirs", "metadata.log.dir"],
     ),
-    in_file(
+    static_settings(
         &["testing/simulator/tests/clusters/disk_space.\
            rs::retention_keeps_running_with_short_check_interval"],
         &[
@@ -361,42 +360,42 @@ pub(super) const PROOFS: &[Proof] = &[
             "log.initial.task.delay.ms",
         ],
     ),
-    in_file(
+    static_settings(
         &["testing/simulator/tests/clusters/log_directories.\
            rs::broker_exits_if_directory_failure_cannot_be_reported_in_time"],
         &["log.dir.failure.timeout.ms"],
     ),
-    in_file(
+    static_settings(
         &["testing/simulator/tests/clusters/storage_faults.\
            rs::full_disk_keeps_reserve_for_metadata_and_deletion"],
         &["highwater.disk.reserve.bytes"],
     ),
-    in_file(
+    static_settings(
         &["testing/simulator/tests/effects/disks.rs::scrubber_uses_configured_interval_and_rate"],
         &[
             "highwater.scrub.interval.ms",
             "highwater.scrub.bytes.per.second",
         ],
     ),
-    in_file(
+    static_settings(
         &["testing/simulator/tests/effects/disks.rs::stray_log_is_kept_for_configured_retention"],
         &["highwater.stray.retention.ms"],
     ),
-    in_file(
+    static_settings(
         &["testing/simulator/tests/effects/zookeeper.\
            rs::metadata_is_stored_under_configured_chroot"],
         &["zookeeper.connect"],
     ),
-    in_file(
+    static_settings(
         &["testing/simulator/tests/effects/zookeeper.\
            rs::unresponsive_controller_is_replaced_after_session_timeout"],
         &["zookeeper.session.timeout.ms"],
     ),
-    in_file(
-        &["crates/highwater/tests/running.rs::metrics_use_names_of_kafka_dashboards"],
+    static_settings(
+        &["crates/highwater/tests/running.rs::metric_names_match_kafka_dashboards"],
         &["highwater.metrics.listener"],
     ),
-    in_file(
+    static_settings(
         &["testing/conformance/src/suites/znodes/acls.rs::run"],
         &[
             "highwater.zookeeper.sasl.username",
@@ -404,7 +403,7 @@ pub(super) const PROOFS: &[Proof] = &[
             "zookeeper.set.acl",
         ],
     ),
-    in_file(
+    static_settings(
         &["testing/conformance/src/suites/znodes/tls.rs::run"],
         &[
             "zookeeper.ssl.client.enable",
@@ -413,12 +412,12 @@ pub(super) const PROOFS: &[Proof] = &[
             "zookeeper.ssl.endpoint.identification.algorithm",
         ],
     ),
-    live(
+    dynamic_settings(
         &["testing/simulator/tests/effects/disks.\
            rs::producer_id_expiration_applies_from_every_level"],
         &["producer.id.expiration.ms"],
     ),
-    live(
+    dynamic_settings(
         &[
             LIMITS,
             "crates/runtime/environment-os/src/driver/tests.\
@@ -426,7 +425,7 @@ pub(super) const PROOFS: &[Proof] = &[
         ],
         &["max.connections"],
     ),
-    live(
+    dynamic_settings(
         &[
             LIMITS,
             "crates/runtime/environment-os/src/driver/tests.\
@@ -434,7 +433,7 @@ pub(super) const PROOFS: &[Proof] = &[
         ],
         &["max.connections.per.ip"],
     ),
-    live(
+    dynamic_settings(
         &[
             LIMITS,
             "crates/runtime/environment-os/src/driver/quotas.\
@@ -442,7 +441,7 @@ pub(super) const PROOFS: &[Proof] = &[
         ],
         &["max.connections.per.ip.overrides"],
     ),
-    in_file(
+    static_settings(
         &[
             "testing/simulator/tests/effects/controllers.\
              rs::election_backoff_max_is_read_from_config",
@@ -450,11 +449,11 @@ pub(super) const PROOFS: &[Proof] = &[
         ],
         &["controller.quorum.election.backoff.max.ms"],
     ),
-    in_file(
+    static_settings(
         &["testing/simulator/tests/effects/disks.rs::open_log_files_stay_below_configured_limit"],
         &["highwater.open.files.max"],
     ),
-    in_file(
+    static_settings(
         &[
             "testing/simulator/tests/effects/zookeeper.\
              rs::connection_timeout_and_tls_protocols_reach_driver",
@@ -463,7 +462,7 @@ pub(super) const PROOFS: &[Proof] = &[
         ],
         &["zookeeper.connection.timeout.ms"],
     ),
-    in_file(
+    static_settings(
         &["crates/base/settings/src/tests.\
            rs::zookeeper_store_without_pem_extension_needs_pem_type"],
         &[
@@ -471,23 +470,23 @@ pub(super) const PROOFS: &[Proof] = &[
             "zookeeper.ssl.keystore.type",
         ],
     ),
-    in_file(
+    static_settings(
         &["crates/highwater/tests/effects.rs::zookeeper_client_offers_only_enabled_tls_versions"],
         &["zookeeper.ssl.enabled.protocols"],
     ),
-    in_file(
+    static_settings(
         &["crates/highwater/tests/effects.rs::generated_broker_id_is_above_reserved_range"],
         &["broker.id.generation.enable", "reserved.broker.max.id"],
     ),
-    in_file(
+    static_settings(
         &["crates/highwater/tests/effects.rs::request_above_max_bytes_is_rejected"],
         &["socket.request.max.bytes"],
     ),
-    in_file(
+    static_settings(
         &["crates/highwater/tests/effects.rs::idle_connection_is_closed_after_max_idle_time"],
         &["connections.max.idle.ms"],
     ),
-    in_file(
+    static_settings(
         &[
             DRIVER,
             "crates/runtime/environment-os/src/driver/listen.\
@@ -495,7 +494,7 @@ pub(super) const PROOFS: &[Proof] = &[
         ],
         &["socket.send.buffer.bytes", "socket.receive.buffer.bytes"],
     ),
-    in_file(
+    static_settings(
         &[
             DRIVER,
             "crates/runtime/environment-os/src/driver/listen.\
@@ -503,14 +502,14 @@ pub(super) const PROOFS: &[Proof] = &[
         ],
         &["socket.listen.backlog.size"],
     ),
-    in_file(
+    static_settings(
         &[
             DRIVER,
             "crates/runtime/peers/src/peer/tests.rs::dial_is_abandoned_after_timeout",
         ],
         &["socket.connection.setup.timeout.ms"],
     ),
-    in_file(
+    static_settings(
         &[
             DRIVER,
             "crates/runtime/environment-os/src/driver/tests.\
@@ -518,7 +517,7 @@ pub(super) const PROOFS: &[Proof] = &[
         ],
         &["queued.max.request.bytes"],
     ),
-    in_file(
+    static_settings(
         &[
             DRIVER,
             "crates/runtime/environment-os/src/driver/pool.\

@@ -1,19 +1,19 @@
 //! The tests that cover transaction settings.
 
-use super::proof::{Proof, in_file, live};
+use super::proof::{Coverage, dynamic_settings, static_settings};
 
-pub(super) const PROOFS: &[Proof] = &[
-    in_file(
+pub(super) const PROOFS: &[Coverage] = &[
+    static_settings(
         &["testing/simulator/tests/effects/transactions.\
            rs::transaction_timeout_above_maximum_is_rejected"],
         &["transaction.max.timeout.ms"],
     ),
-    in_file(
+    static_settings(
         &["testing/simulator/tests/effects/transactions.\
            rs::timed_out_transaction_is_aborted_at_cleanup_interval"],
         &["transaction.abort.timed.out.transaction.cleanup.interval.ms"],
     ),
-    in_file(
+    static_settings(
         &["testing/simulator/tests/effects/transactions.\
            rs::unused_transactional_id_expires_at_cleanup_interval"],
         &[
@@ -21,12 +21,12 @@ pub(super) const PROOFS: &[Proof] = &[
             "transaction.remove.expired.transaction.cleanup.interval.ms",
         ],
     ),
-    in_file(
+    static_settings(
         &["testing/simulator/tests/effects/transactions.\
            rs::coordinator_loads_transactions_in_chunks_of_load_buffer_size"],
         &["transaction.state.log.load.buffer.size"],
     ),
-    in_file(
+    static_settings(
         &["testing/simulator/tests/effects/transactions.\
            rs::leader_retries_add_partitions_with_configured_backoff"],
         &[
@@ -34,7 +34,7 @@ pub(super) const PROOFS: &[Proof] = &[
             "add.partitions.to.txn.retry.backoff.max.ms",
         ],
     ),
-    live(
+    dynamic_settings(
         &["testing/simulator/tests/effects/transactions.\
            rs::partition_verification_can_be_disabled_at_every_level"],
         &["transaction.partition.verification.enable"],

@@ -169,10 +169,6 @@ fn broker_resource(name: &str) -> ConfigResource {
 }
 
 /// Forwards a config change to the controller, omitting the resources that this broker rejects.
-// RENAME local why reason
-// RENAME local times occurrences
-// RENAME local is_once is_unique
-// RENAME local own_change local_change
 pub(crate) fn alter_configs<R: AlterRequest, B>(
     shared: &Arc<Shared>,
     security: &Arc<ListenerSecurity>,
@@ -188,24 +184,24 @@ pub(crate) fn alter_configs<R: AlterRequest, B>(
     let allowed = (request.access(&shared.image.load()))
         .may(Operation::AlterConfigs, access::Resource::CLUSTER);
     // The controller rejects duplicate resources, so both entries must be forwarded.
-    let mut times: BTreeMap<(i8, Text), u32> = BTreeMap::new();
+    let mut occurrences: BTreeMap<(i8, Text), u32> = BTreeMap::new();
     for Resource { kind, name, .. } in &resources {
-        *times.entry((*kind, name.clone())).or_default() += 1;
+        *occurrences.entry((*kind, name.clone())).or_default() += 1;
     }
-    let is_once = |kind: i8, name: &Text| times.get(&(kind, name.clone())) == Some(&1);
+    let is_unique = |kind: i8, name: &Text| occurrences.get(&(kind, name.clone())) == Some(&1);
     let mut refused = Rejections::new();
-    let mut own_change = None;
+    let mut local_change = None;
     for (index, Resource { kind, name, values }) in resources.into_iter().enumerate() {
-        if kind != BROKER || !is_once(kind, &name) {
+        if kind != BROKER || !is_unique(kind, &name) {
             continue;
         }
-        if let Some(why) = thread_count_error(shared, &name, &values).filter(|_| allowed) {
-            refused.insert(index, Rejection::invalid(name, why));
+        if let Some(reason) = thread_count_error(shared, &name, &values).filter(|_| allowed) {
+            refused.insert(index, Rejection::invalid(name, reason));
             continue;
         }
-        match security_change(shared, request, &body, index, &name) {
+        match security_values_to_validate(shared, request, &body, index, &name) {
             Ok(None) => {}
-            Ok(Some(values)) => own_change = Some((index, name, values)),
+            Ok(Some(values)) => local_change = Some((index, name, values)),
             Err(rejection) => refused.extend([(index, rejection)]),
         }
     }
@@ -216,7 +212,7 @@ pub(crate) fn alter_configs<R: AlterRequest, B>(
         body,
         refused,
     };
-    let Some((index, name, values)) = own_change else {
+    let Some((index, name, values)) = local_change else {
         return pending.forward(forwarding, cx);
     };
     let (shared, security, forwarding) = (shared.clone(), security.clone(), forwarding.clone());
@@ -224,9 +220,9 @@ pub(crate) fn alter_configs<R: AlterRequest, B>(
         let validate_only = pending.body.is_validate_only();
         match alter_security::validate(&shared, &security, cx.now.instant, &values, validate_only) {
             Ok(encoded) => pending.body.replace_passwords(index, &encoded),
-            Err(why) => pending
+            Err(reason) => pending
                 .refused
-                .extend([(index, Rejection::invalid(name, why))]),
+                .extend([(index, Rejection::invalid(name, reason))]),
         }
         let id = pending.to.id;
         match pending.forward(&forwarding, cx) {
@@ -239,9 +235,7 @@ pub(crate) fn alter_configs<R: AlterRequest, B>(
 
 /// Returns the new values of the broker resource at `index` if this broker must validate them, or
 /// `None` if the resource can be forwarded as it is.
-// RENAME local why reason
-// RENAME security_change security_values_to_validate
-fn security_change(
+fn security_values_to_validate(
     shared: &Shared,
     request: &Request<'_>,
     body: &impl AlterRequest,
@@ -268,8 +262,8 @@ fn security_change(
         return Ok(Some(values));
     }
     if needs_broker_validation(current, &values) {
-        let why = AlterConfigError::UnvalidatedSecurity(name.to_string()).to_string();
-        return Err(Rejection::invalid(name.clone(), why));
+        let reason = AlterConfigError::UnvalidatedSecurity(name.to_string()).to_string();
+        return Err(Rejection::invalid(name.clone(), reason));
     }
     Ok(None)
 }
@@ -320,19 +314,17 @@ fn thread_count_error(shared: &Shared, name: &Text, values: &[(Text, Text)]) -> 
 }
 
 /// Merges the locally rejected resources into the controller's response.
-// RENAME local answer frame
-// RENAME local refused rejections
 fn merge_response<R: AlterRequest>(
     to: ReturnAddress,
-    answer: Bytes,
-    refused: &Rejections,
+    frame: Bytes,
+    rejections: &Rejections,
 ) -> Reply {
-    if refused.is_empty() {
-        return to.reply_with_frame(Frame::from(answer));
+    if rejections.is_empty() {
+        return to.reply_with_frame(Frame::from(frame));
     }
-    match decode_response::<R>(to.version, answer) {
+    match decode_response::<R>(to.version, frame) {
         Ok((_, mut response)) => {
-            R::add_rejections(&mut response, refused);
+            R::add_rejections(&mut response, rejections);
             to.reply(&response)
         }
         Err(error) => Reply::Close(format!(

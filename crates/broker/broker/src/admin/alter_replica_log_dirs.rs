@@ -22,8 +22,6 @@ use types::PartitionIndex;
 use crate::api::access::{Operation, Resource, topic_without_acl_check};
 use crate::api::request::Request;
 
-// RENAME local place assign
-// RENAME local answer partition_result
 pub(crate) fn alter_replica_log_dirs(
     shared: &Shared,
     replicas: &Replicas,
@@ -33,18 +31,18 @@ pub(crate) fn alter_replica_log_dirs(
 ) -> Reply {
     let allowed = request.check(Operation::Alter, Resource::CLUSTER);
     let mut changes = Vec::new();
-    let mut place = |topic: &Text, index: i32, path: &str| match allowed {
+    let mut assign = |topic: &Text, index: i32, path: &str| match allowed {
         Ok(()) => assign_directory(shared, replicas, topic, index, path, &mut changes),
         Err(error) => error,
     };
     let mut results: Vec<AlterReplicaLogDirTopicResult> = Vec::new();
     for directory in &body.dirs {
         for topic in &directory.topics {
-            let answer = |index: &i32| AlterReplicaLogDirPartitionResult {
+            let partition_result = |index: &i32| AlterReplicaLogDirPartitionResult {
                 partition_index: *index,
-                error_code: place(&topic.name, *index, &directory.path).code(),
+                error_code: assign(&topic.name, *index, &directory.path).code(),
             };
-            let partitions = topic.partitions.iter().map(answer);
+            let partitions = topic.partitions.iter().map(partition_result);
             match results
                 .iter_mut()
                 .find(|result| result.topic_name == topic.name)
@@ -65,8 +63,6 @@ pub(crate) fn alter_replica_log_dirs(
 }
 
 /// Assigns a replica to the log directory `path` and returns the error code for its partition.
-// RENAME local named directory_index
-// RENAME local known entry
 fn assign_directory(
     shared: &Shared,
     replicas: &Replicas,
@@ -76,25 +72,27 @@ fn assign_directory(
     changes: &mut Vec<Change>,
 ) -> ErrorCode {
     let path = Path::new(path);
-    if !shared.config.log_dirs.iter().any(|known| known == path) {
+    if !shared.config.log_dirs.iter().any(|entry| entry == path) {
         return ErrorCode::LogDirNotFound;
     }
     let mut online = replicas.online_directories().into_iter();
-    let Some((named, _)) = online.find(|(_, directory)| directory.path() == path) else {
+    let Some((directory_index, _)) = online.find(|(_, directory)| directory.path() == path) else {
         return ErrorCode::KafkaStorageError;
     };
     let index = PartitionIndex(index);
     let image = shared.image.load();
-    let known =
-        topic_without_acl_check(&image, topic).filter(|known| known.partition(index).is_some());
-    let Some(known) = known else {
+    let entry =
+        topic_without_acl_check(&image, topic).filter(|entry| entry.partition(index).is_some());
+    let Some(entry) = entry else {
         return ErrorCode::UnknownTopicOrPartition;
     };
-    match replicas.partitions.get(known.id, index) {
+    match replicas.partitions.get(entry.id, index) {
         // This is the only API in which Kafka still returns REPLICA_NOT_AVAILABLE for a replica
         // that is not hosted locally.
         None => {
-            replicas.requested_directories.add(known.id, index, named);
+            replicas
+                .requested_directories
+                .add(entry.id, index, directory_index);
             let change = Change::of("set_log_dir", Resource::topic(topic));
             changes.push(
                 change
@@ -103,7 +101,7 @@ fn assign_directory(
             );
             ErrorCode::ReplicaNotAvailable
         }
-        Some(hosted) if hosted.directory == named => ErrorCode::None,
+        Some(hosted) if hosted.directory == directory_index => ErrorCode::None,
         Some(hosted) => {
             // The response has no field for an error message.
             tracing::warn!(

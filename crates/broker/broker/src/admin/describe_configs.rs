@@ -34,16 +34,13 @@ const GROUP: i8 = ConfigResourceType::GROUP.0;
 /// partition's data loss reports.
 const LOSSES_KEY_PREFIX: &str = "highwater.losses.";
 /// Pseudo config key for topics, which requests the problems of this broker's replicas.
-// RENAME PROBLEMS REPLICA_PROBLEMS_KEY
-const PROBLEMS: &str = "highwater.replica.problems";
+const REPLICA_PROBLEMS_KEY: &str = "highwater.replica.problems";
 /// Pseudo config key for brokers, which requests the listeners whose dynamic settings are unusable.
-// RENAME LISTENER_PROBLEMS LISTENER_PROBLEMS_KEY
-const LISTENER_PROBLEMS: &str = "highwater.listener.problems";
+const LISTENER_PROBLEMS_KEY: &str = "highwater.listener.problems";
 
 /// Error code and message for a resource that cannot be described.
 type ResourceError = (ErrorCode, String);
 
-// RENAME local written_losses loss_reports
 pub(crate) fn describe_configs(
     shared: &Shared,
     replicas: &Replicas,
@@ -53,9 +50,9 @@ pub(crate) fn describe_configs(
     body: DescribeConfigsRequest,
 ) -> Reply {
     let image = shared.image.load();
-    let written_losses = OnceCell::new();
+    let loss_reports = OnceCell::new();
     let results = body.resources.iter().map(|resource| {
-        let described = may_describe(request.access(&image), resource)
+        let described = authorize_describe(request.access(&image), resource)
             .and_then(|()| describe_resource(shared, &image, resource));
         let base = DescribeConfigsResult {
             resource_type: resource.resource_type,
@@ -63,9 +60,9 @@ pub(crate) fn describe_configs(
             ..DescribeConfigsResult::default()
         };
         match described {
-            Err((error, why)) => DescribeConfigsResult {
+            Err((error, message)) => DescribeConfigsResult {
                 error_code: error.code(),
-                error_message: Some(Text::from(why)),
+                error_message: Some(Text::from(message)),
                 ..base
             },
             Ok(described) => DescribeConfigsResult {
@@ -73,12 +70,7 @@ pub(crate) fn describe_configs(
                     .iter()
                     .filter(|setting| is_key_requested(resource, &setting.name))
                     .map(|setting| to_response_entry(setting, &body))
-                    .chain(requested_losses(
-                        replicas,
-                        &image,
-                        resource,
-                        &written_losses,
-                    ))
+                    .chain(requested_losses(replicas, &image, resource, &loss_reports))
                     .chain(requested_problems(replicas, &image, resource))
                     .chain(requested_listener_problems(security, resource))
                     .collect(),
@@ -95,8 +87,7 @@ pub(crate) fn describe_configs(
 
 /// Checks that the client may describe a resource's configs. Broker and client metrics configs are
 /// authorized against the cluster resource.
-// RENAME may_describe authorize_describe
-fn may_describe(
+fn authorize_describe(
     access: Access<'_>,
     resource: &DescribeConfigsResource,
 ) -> Result<(), ResourceError> {
@@ -122,14 +113,12 @@ fn describe_topic(
 ) -> Result<Vec<SettingDescription>, ResourceError> {
     TopicName::new(name).map_err(|error| (ErrorCode::InvalidTopicException, error.to_string()))?;
     if topic_without_acl_check(image, name).is_none() {
-        let why = format!("The topic '{name}' does not exist.");
-        return Err((ErrorCode::UnknownTopicOrPartition, why));
+        let message = format!("The topic '{name}' does not exist.");
+        return Err((ErrorCode::UnknownTopicOrPartition, message));
     }
     Ok(describe_topic_configs(shared, image, name))
 }
 
-// RENAME local node broker_config
-// RENAME local all cluster_defaults
 fn describe_resource(
     shared: &Shared,
     image: &Image,
@@ -139,34 +128,40 @@ fn describe_resource(
     match resource.resource_type {
         TOPIC => describe_topic(shared, image, name),
         BROKER if name.is_empty() => {
-            let all = image.config(&ConfigResource::all_brokers());
-            let names = all.into_iter().flat_map(Config::keys).map(|key| &**key);
+            let cluster_defaults = image.config(&ConfigResource::all_brokers());
+            let names = cluster_defaults
+                .into_iter()
+                .flat_map(Config::keys)
+                .map(|key| &**key);
             Ok(settings::describe_broker_default(names, &|key| {
-                look_up(all, key)
+                config_value(cluster_defaults, key)
             }))
         }
         BROKER if name == shared.id.to_string() => {
-            let node = image.config(&ConfigResource::broker(shared.id));
-            let all = image.config(&ConfigResource::all_brokers());
-            let names = node.into_iter().chain(all).flat_map(Config::keys);
+            let broker_config = image.config(&ConfigResource::broker(shared.id));
+            let cluster_defaults = image.config(&ConfigResource::all_brokers());
+            let names = broker_config
+                .into_iter()
+                .chain(cluster_defaults)
+                .flat_map(Config::keys);
             Ok(settings::describe_broker(
                 names.map(|key| &**key),
-                &|key| look_up(node, key),
-                &|key| look_up(all, key),
+                &|key| config_value(broker_config, key),
+                &|key| config_value(cluster_defaults, key),
                 &shared.config,
             ))
         }
         BROKER => {
-            let why = format!(
+            let message = format!(
                 "Unexpected broker id, expected {} or empty string, but received {name}: send the \
                  request to that broker",
                 shared.id
             );
-            Err((ErrorCode::InvalidRequest, why))
+            Err((ErrorCode::InvalidRequest, message))
         }
         GROUP | CLIENT_METRICS if name.is_empty() => {
-            let why = "A group or a subscription to client metrics needs a name.".to_owned();
-            Err((ErrorCode::InvalidRequest, why))
+            let message = "A group or a subscription to client metrics needs a name.".to_owned();
+            Err((ErrorCode::InvalidRequest, message))
         }
         GROUP | CLIENT_METRICS => {
             let stored = image.config(&ConfigResource::new(
@@ -181,12 +176,12 @@ fn describe_resource(
         }
         BROKER_LOGGER if name == shared.id.to_string() => Ok(Vec::new()),
         BROKER_LOGGER => {
-            let why = format!(
+            let message = format!(
                 "Unexpected broker id, expected {} but received {name}: send the request to that \
                  broker",
                 shared.id
             );
-            Err((ErrorCode::InvalidRequest, why))
+            Err((ErrorCode::InvalidRequest, message))
         }
         other => Err((
             ErrorCode::InvalidRequest,
@@ -198,13 +193,11 @@ fn describe_resource(
 /// Returns the data loss reports of the local replicas whose pseudo keys are in the request. These
 /// keys are not real configs, so they are returned only on explicit request. A broker that does not
 /// support them ignores them like any unknown key.
-// RENAME local asked entries
-// RENAME local written loss_reports
 fn requested_losses(
     replicas: &Replicas,
     image: &Image,
     resource: &DescribeConfigsResource,
-    written: &OnceCell<Vec<String>>,
+    loss_reports: &OnceCell<Vec<String>>,
 ) -> Vec<DescribeConfigsResourceResult> {
     let name = &resource.resource_name;
     let topic = topic_without_acl_check(image, name);
@@ -213,18 +206,18 @@ fn requested_losses(
     else {
         return Vec::new();
     };
-    let asked = keys.iter().filter_map(|key| {
+    let entries = keys.iter().filter_map(|key| {
         let index = PartitionIndex(key.strip_prefix(LOSSES_KEY_PREFIX)?.parse().ok()?);
         topic.partition(index)?;
         let partition = TopicPartition {
             topic: topic.name.clone(),
             partition: index,
         };
-        let written = written.get_or_init(|| replicas.stored_losses());
-        let lines = losses::recent_losses_for_partition(written, topic.id, &partition);
+        let loss_reports = loss_reports.get_or_init(|| replicas.read_data_loss_reports());
+        let lines = losses::recent_losses_for_partition(loss_reports, topic.id, &partition);
         Some(diagnostic_entry(key, lines.join("\n")))
     });
-    asked.collect()
+    entries.collect()
 }
 
 /// Returns an entry `PARTITION KIND DESCRIPTION` for each problem, if the request contains
@@ -236,7 +229,8 @@ fn requested_problems(
     resource: &DescribeConfigsResource,
 ) -> Vec<DescribeConfigsResourceResult> {
     let mut keys = resource.configuration_keys.iter().flatten();
-    let is_requested = resource.resource_type == TOPIC && keys.any(|key| key.as_str() == PROBLEMS);
+    let is_requested =
+        resource.resource_type == TOPIC && keys.any(|key| key.as_str() == REPLICA_PROBLEMS_KEY);
     let Some(topic) =
         topic_without_acl_check(image, &resource.resource_name).filter(|_| is_requested)
     else {
@@ -245,7 +239,7 @@ fn requested_problems(
     let problems = replicas.problems(topic).into_iter();
     let values = problems.map(|(index, problem)| format!("{index} {} {problem}", problem.kind()));
     let values = std::iter::once(String::new()).chain(values);
-    let entries = values.map(|value| diagnostic_entry(PROBLEMS, value));
+    let entries = values.map(|value| diagnostic_entry(REPLICA_PROBLEMS_KEY, value));
     entries.collect()
 }
 
@@ -256,11 +250,11 @@ fn requested_listener_problems(
     resource: &DescribeConfigsResource,
 ) -> Vec<DescribeConfigsResourceResult> {
     let mut keys = resource.configuration_keys.iter().flatten();
-    if resource.resource_type != BROKER || !keys.any(|key| key.as_str() == LISTENER_PROBLEMS) {
+    if resource.resource_type != BROKER || !keys.any(|key| key.as_str() == LISTENER_PROBLEMS_KEY) {
         return Vec::new();
     }
     let problems = security.problems().into_iter();
-    let entries = problems.map(|problem| diagnostic_entry(LISTENER_PROBLEMS, problem));
+    let entries = problems.map(|problem| diagnostic_entry(LISTENER_PROBLEMS_KEY, problem));
     entries.collect()
 }
 
@@ -280,28 +274,22 @@ fn diagnostic_entry(key: &str, value: String) -> DescribeConfigsResourceResult {
 }
 
 /// Returns the effective configs of a topic.
-// RENAME local own topic_config
-// RENAME local node broker_config
-// RENAME local all cluster_defaults
 pub(crate) fn describe_topic_configs(
     shared: &Shared,
     image: &Image,
     topic: &str,
 ) -> Vec<SettingDescription> {
-    let own = image.topic_config(topic);
-    let node = image.config(&ConfigResource::broker(shared.id));
-    let all = image.config(&ConfigResource::all_brokers());
+    let topic_config = image.topic_config(topic);
+    let broker_config = image.config(&ConfigResource::broker(shared.id));
+    let cluster_defaults = image.config(&ConfigResource::all_brokers());
     settings::describe_topic(
-        &|key| look_up(own, key),
-        &|key| look_up(node, key),
-        &|key| look_up(all, key),
+        &|key| config_value(topic_config, key),
+        &|key| config_value(broker_config, key),
+        &|key| config_value(cluster_defaults, key),
         &shared.config,
     )
 }
 
-// RENAME local known supported_types
-// RENAME local asked requested_types
-// RENAME local of is_requested
 pub(crate) fn list_config_resources(
     shared: &Shared,
     _: &mut Context<'_>,
@@ -314,14 +302,17 @@ pub(crate) fn list_config_resources(
             ..ListConfigResourcesResponse::default()
         });
     }
-    let known = [TOPIC, BROKER, BROKER_LOGGER, CLIENT_METRICS, GROUP];
+    let supported_types = [TOPIC, BROKER, BROKER_LOGGER, CLIENT_METRICS, GROUP];
     // Version 0 has no resource type filter and lists only client metrics.
-    let asked: BTreeSet<i8> = match (request.version(), body.resource_types.as_slice()) {
+    let requested_types: BTreeSet<i8> = match (request.version(), body.resource_types.as_slice()) {
         (0, _) => BTreeSet::from([CLIENT_METRICS]),
-        (_, []) => known.into(),
+        (_, []) => supported_types.into(),
         (_, types) => types.iter().copied().collect(),
     };
-    if asked.iter().any(|kind| !known.contains(kind)) {
+    if requested_types
+        .iter()
+        .any(|kind| !supported_types.contains(kind))
+    {
         let error_code = ErrorCode::UnsupportedVersion.code();
         return request.reply(&ListConfigResourcesResponse {
             error_code,
@@ -331,24 +322,24 @@ pub(crate) fn list_config_resources(
     let image = shared.image.load();
     let mut listed = BTreeSet::new();
     let brokers = image.brokers().keys().map(ToString::to_string);
-    let of = |kind: i8| asked.contains(&kind);
+    let is_requested = |kind: i8| requested_types.contains(&kind);
     listed.extend(
         Topics::new(&image)
             .all()
-            .filter(|_| of(TOPIC))
+            .filter(|_| is_requested(TOPIC))
             .map(|topic| (TOPIC, topic.name.to_string())),
     );
     for broker in brokers {
         listed.extend(
             [BROKER, BROKER_LOGGER]
                 .into_iter()
-                .filter(|kind| of(*kind))
+                .filter(|kind| is_requested(*kind))
                 .map(|kind| (kind, broker.clone())),
         );
     }
     for resource in image.configs().keys() {
         let kind = resource.resource_type.0;
-        if [GROUP, CLIENT_METRICS].contains(&kind) && of(kind) {
+        if [GROUP, CLIENT_METRICS].contains(&kind) && is_requested(kind) {
             listed.insert((kind, resource.name.to_string()));
         }
     }
@@ -365,8 +356,7 @@ pub(crate) fn list_config_resources(
     })
 }
 
-// RENAME look_up config_value
-fn look_up<'a>(config: Option<&'a Config>, key: &str) -> Option<&'a str> {
+fn config_value<'a>(config: Option<&'a Config>, key: &str) -> Option<&'a str> {
     config
         .and_then(|config| config.get(key))
         .map(|value| &**value)
@@ -446,4 +436,3 @@ fn type_code(kind: Kind) -> i8 {
         Kind::Password => 9,
     }
 }
-// RENAME all why message

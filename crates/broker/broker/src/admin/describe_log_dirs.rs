@@ -17,8 +17,6 @@ use replicas::runtime::context::Context;
 use crate::api::access::{Operation, Resource};
 use crate::api::request::Request;
 
-// RENAME local asked requested
-// RENAME local place index
 pub(crate) fn describe_log_dirs(
     replicas: &Replicas,
     _: &mut Context<'_>,
@@ -31,7 +29,7 @@ pub(crate) fn describe_log_dirs(
             ..DescribeLogDirsResponse::default()
         });
     }
-    let asked: Option<BTreeSet<(Text, i32)>> = body.topics.map(|topics| {
+    let requested: Option<BTreeSet<(Text, i32)>> = body.topics.map(|topics| {
         let pairs = topics.into_iter().flat_map(|topic| {
             let name = topic.topic;
             topic
@@ -41,16 +39,16 @@ pub(crate) fn describe_log_dirs(
         });
         pairs.collect()
     });
-    let mut by_directory = sizes_by_directory(replicas, asked.as_ref());
+    let mut by_directory = sizes_by_directory(replicas, requested.as_ref());
     let directories = replicas.online_directories();
-    let results = directories.into_iter().map(|(place, directory)| {
+    let results = directories.into_iter().map(|(index, directory)| {
         let usage = directory.usage().unwrap_or_default();
         // A full disk still has space reserved for metadata, but records cannot use it.
-        let usable = match replicas.full_disks.contains(place) {
+        let usable = match replicas.full_disks.contains(index) {
             true => 0,
             false => usage.available,
         };
-        let topics = by_directory.remove(&place).unwrap_or_default();
+        let topics = by_directory.remove(&index).unwrap_or_default();
         let topics = topics
             .into_iter()
             .map(|(name, partitions)| DescribeLogDirsTopic {
@@ -79,7 +77,6 @@ pub(crate) fn describe_log_dirs(
     })
 }
 
-// RENAME local asked partitions
 fn sizes_by_directory(
     replicas: &Replicas,
     requested: Option<&BTreeSet<(Text, i32)>>,
@@ -88,7 +85,7 @@ fn sizes_by_directory(
     for hosted in replicas.partitions.all() {
         let name = Text::from(hosted.name.topic.as_str());
         let index = hosted.name.partition.0;
-        if requested.is_some_and(|asked| !asked.contains(&(name, index))) {
+        if requested.is_some_and(|partitions| !partitions.contains(&(name, index))) {
             continue;
         }
         let Some(state) = hosted.lock_unless_hung() else {

@@ -143,39 +143,38 @@ impl Forwarding {
         envelope: &EnvelopeRequest,
         deadline: Instant,
     ) {
-        let left = deadline.since(cx.now.instant).max(Duration::from_millis(1));
-        let to = self.shared.controllers.target(LANE_FORWARD, left);
+        let timeout = deadline.since(cx.now.instant).max(Duration::from_millis(1));
+        let to = self.shared.controllers.target(LANE_FORWARD, timeout);
         let controller = to.node;
         self.calls
-            .send(cx, to, envelope.clone(), move |this, cx, answer| {
-                this.on_forwarded(cx, controller, number, answer);
+            .send(cx, to, envelope.clone(), move |this, cx, result| {
+                this.on_envelope_response(cx, controller, number, result);
             });
     }
 
-    // RENAME on_forwarded on_envelope_response
-    fn on_forwarded(
+    fn on_envelope_response(
         &self,
         cx: &mut Context<'_>,
         controller: BrokerId,
         number: u64,
         call_result: Result<EnvelopeResponse, CallError>,
     ) {
-        let answered = match call_result {
+        let response_frame = match call_result {
             Ok(response) if response.error_code == ErrorCode::None.code() => response.response_data,
             Ok(response) if response.error_code != ErrorCode::NotController.code() => {
                 let error = ErrorCode::from_code(response.error_code);
                 let error = error.map_or("an unknown error", ErrorCode::name);
                 let forwarded = locked(&self.state).pending.remove(&number);
                 if let Some(forwarded) = forwarded {
-                    let why = format!("the controller rejected the forwarded request: {error}");
+                    let reason = format!("the controller rejected the forwarded request: {error}");
                     cx.out
-                        .push(Output::Reply(forwarded.to.id, Reply::Close(why)));
+                        .push(Output::Reply(forwarded.to.id, Reply::Close(reason)));
                 }
                 return;
             }
             Ok(_) | Err(_) => None,
         };
-        match answered {
+        match response_frame {
             Some(frame) => self.on_controller_response(cx, number, frame),
             None => {
                 self.shared.controllers.note_not_active(controller, None);
@@ -207,8 +206,8 @@ impl Forwarding {
             .schedule(deadline, TimerEvent::Task(Task::Forward), cx.out);
         let request = self.metadata_log.end_offset_request();
         let to = self.shared.controllers.short_request_target();
-        self.calls.send(cx, to, request, move |this, cx, answer| {
-            this.on_metadata_end(cx, number, metadata_end(answer));
+        self.calls.send(cx, to, request, move |this, cx, result| {
+            this.on_metadata_end(cx, number, metadata_end(result));
         });
     }
 
@@ -219,24 +218,23 @@ impl Forwarding {
         let Some(forwarded) = state.pending.get_mut(&number) else {
             return;
         };
-        if let Some((_, until)) = &mut forwarded.held_response {
-            *until = Some(end.unwrap_or(Offset::ZERO));
+        if let Some((_, required_offset)) = &mut forwarded.held_response {
+            *required_offset = Some(end.unwrap_or(Offset::ZERO));
         }
         drop(state);
-        self.release(cx);
+        self.send_ready_responses(cx);
     }
 
     /// Sends the held responses whose changes have been applied or whose deadline has passed.
-    // RENAME release send_ready_responses
-    pub(crate) fn release(&self, cx: &mut Context<'_>) {
+    pub(crate) fn send_ready_responses(&self, cx: &mut Context<'_>) {
         let applied = self.shared.image.load().position().offset.next();
         let mut state = locked(&self.state);
         let ready: Vec<u64> = state
             .pending
             .iter()
             .filter(|(_, forwarded)| match &forwarded.held_response {
-                Some((_, until)) => {
-                    until.is_some_and(|until| until <= applied)
+                Some((_, required_offset)) => {
+                    required_offset.is_some_and(|required_offset| required_offset <= applied)
                         || cx.now.instant >= forwarded.deadline
                 }
                 None => false,
@@ -262,9 +260,9 @@ impl Forwarding {
         if at >= forwarded.deadline {
             let id = forwarded.to.id;
             state.pending.remove(&number);
-            let why = "no active controller answered the forwarded request in time: check that a \
-                       majority of the controllers is running";
-            cx.out.push(Output::Reply(id, Reply::Close(why.into())));
+            let reason = "no active controller answered the forwarded request in time: check that \
+                 a majority of the controllers is running";
+            cx.out.push(Output::Reply(id, Reply::Close(reason.into())));
             return;
         }
         forwarded.needs_retry = true;
@@ -277,27 +275,27 @@ impl Forwarding {
     /// Releases the responses that are due and resends the requests that found no active
     /// controller.
     pub(crate) fn resend(&self, cx: &mut Context<'_>) {
-        self.release(cx);
-        let again: Vec<(u64, EnvelopeRequest, Instant)> = {
+        self.send_ready_responses(cx);
+        let retries: Vec<(u64, EnvelopeRequest, Instant)> = {
             let mut state = locked(&self.state);
-            let idle = state
+            let awaiting_retry = state
                 .pending
                 .iter_mut()
                 .filter(|(_, forwarded)| forwarded.needs_retry);
-            idle.map(|(number, forwarded)| {
-                forwarded.needs_retry = false;
-                (*number, forwarded.envelope.clone(), forwarded.deadline)
-            })
-            .collect()
+            awaiting_retry
+                .map(|(number, forwarded)| {
+                    forwarded.needs_retry = false;
+                    (*number, forwarded.envelope.clone(), forwarded.deadline)
+                })
+                .collect()
         };
-        for (number, envelope, deadline) in again {
+        for (number, envelope, deadline) in retries {
             self.send_envelope(cx, number, &envelope, deadline);
         }
     }
 
     /// Drops the pending requests of a closed connection.
-    // RENAME forget remove_connection
-    pub(crate) fn forget(&self, connection: environment::ConnectionId) {
+    pub(crate) fn remove_connection(&self, connection: environment::ConnectionId) {
         locked(&self.state)
             .pending
             .retain(|_, forwarded| forwarded.to.id.connection != connection);
@@ -313,10 +311,3 @@ fn address_bytes(host: &str) -> Vec<u8> {
         Err(_) => vec![0; 4],
     }
 }
-// RENAME all answer result
-// RENAME all why reason
-// RENAME all left timeout
-// RENAME all answered response_frame
-// RENAME all again retries
-// RENAME all until required_offset
-// RENAME all idle awaiting_retry

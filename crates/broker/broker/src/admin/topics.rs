@@ -23,7 +23,7 @@ pub(crate) fn add_local_min_isr_to_request(
     _: &Request<'_>,
     frame: Bytes,
 ) -> Result<Bytes, Reply> {
-    let changed = || {
+    let rewrite = || {
         local_min_isr(shared)?;
         let (header, reader) = decode_request_header(frame.clone()).ok()?;
         let mut body = decode_request::<CreateTopicsRequest>(&header, reader).ok()?;
@@ -33,7 +33,7 @@ pub(crate) fn add_local_min_isr_to_request(
         let encoded = encode_request(version, correlation, client, &body).ok()?;
         encoded.into_bytes().ok()
     };
-    Ok(changed().unwrap_or(frame))
+    Ok(rewrite().unwrap_or(frame))
 }
 
 /// Adds `min.insync.replicas` from this broker's properties file to the topics that do not set it.
@@ -64,13 +64,13 @@ fn local_min_isr(shared: &Shared) -> Option<&str> {
     }
     let image = shared.image.load();
     let all_brokers = image.config(&ConfigResource::all_brokers());
-    let at_run_time = all_brokers.and_then(|config| config.get(MIN_IN_SYNC_REPLICAS));
+    let cluster_default = all_brokers.and_then(|config| config.get(MIN_IN_SYNC_REPLICAS));
     // A new cluster stores the built-in default, which does not count as an override.
     let is_default = |value: &str| {
         let setting = settings::broker_setting(MIN_IN_SYNC_REPLICAS);
         setting.is_some_and(|setting| setting.is_default(value))
     };
-    at_run_time
+    cluster_default
         .is_none_or(|value| is_default(value))
         .then_some(minimum)
 }
@@ -123,5 +123,3 @@ fn reject_deletion(request: &Request<'_>, frame: Bytes) -> Reply {
         ..DeleteTopicsResponse::default()
     })
 }
-// RENAME all at_run_time cluster_default
-// RENAME all changed rewrite

@@ -22,8 +22,8 @@ pub(crate) const OPERATIONS_OMITTED: i32 = i32::MIN;
 /// Returns the configured authorizer, or `None` if authorization is disabled.
 pub(crate) fn authorizer(config: &BrokerConfig) -> Option<Authorizer<'_>> {
     let settings = config.authorizer.as_ref()?;
-    let by_default = settings.allow_everyone_if_no_acl_found;
-    Some(Authorizer::new(&settings.super_users, by_default))
+    let allow_by_default = settings.allow_everyone_if_no_acl_found;
+    Some(Authorizer::new(&settings.super_users, allow_by_default))
 }
 
 /// Identifies the sender of a request for authorization. Requests from this process are trusted.
@@ -36,8 +36,7 @@ pub(crate) fn requester(config: &BrokerConfig, from: &ConnectionInfo, api: ApiKe
 
 /// Returns whether the connection uses the inter-broker listener of this or any other broker. Two
 /// names are in use while a rolling restart changes `inter.broker.listener.name`.
-// RENAME is_for_brokers is_inter_broker_connection
-pub(crate) fn is_for_brokers(shared: &Shared, from: &ConnectionInfo) -> bool {
+pub(crate) fn is_inter_broker_connection(shared: &Shared, from: &ConnectionInfo) -> bool {
     from.privileged || shared.image.load().is_inter_broker_listener(&from.listener)
 }
 
@@ -62,8 +61,11 @@ impl<'a> Access<'a> {
     }
 
     /// Like [`Access::new`], with the authorizer that `config` specifies.
-    // RENAME of from_config
-    pub(crate) fn of(config: &'a BrokerConfig, requester: &'a Requester, image: &'a Image) -> Self {
+    pub(crate) fn from_config(
+        config: &'a BrokerConfig,
+        requester: &'a Requester,
+        image: &'a Image,
+    ) -> Self {
         Self::new(authorizer(config), requester, image)
     }
 
@@ -189,4 +191,3 @@ impl<'a> Topics<'a> {
 pub(crate) fn topic_without_acl_check<'a>(image: &'a Image, name: &str) -> Option<&'a Arc<Topic>> {
     image.topic(name)
 }
-// RENAME all by_default allow_by_default

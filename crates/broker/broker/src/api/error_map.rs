@@ -11,22 +11,23 @@ use transaction_core::TransactionError;
 use types::TopicPartition;
 
 /// Returns the error code and message for a failed append.
-// RENAME append_failure append_error
-pub(crate) fn append_failure(
+pub(crate) fn append_error(
     partition: &TopicPartition,
     failure: &AppendFailure,
 ) -> (ErrorCode, String) {
     match failure {
-        AppendFailure::Rejected(refusal) => append_refusal(partition, refusal),
-        AppendFailure::Batch(error) => (batch_kind(error.kind()), error.to_string()),
+        AppendFailure::Rejected(rejection) => append_rejection_error(partition, rejection),
+        AppendFailure::Batch(error) => (batch_error(error.kind()), error.to_string()),
         AppendFailure::Sequence(error) => (sequence_error(error), error.to_string()),
         AppendFailure::Log(error) => (log_error(error), error.to_string()),
     }
 }
 
-// RENAME append_refusal append_rejection_error
-fn append_refusal(partition: &TopicPartition, refusal: &AppendRejection) -> (ErrorCode, String) {
-    match refusal {
+fn append_rejection_error(
+    partition: &TopicPartition,
+    rejection: &AppendRejection,
+) -> (ErrorCode, String) {
+    match rejection {
         AppendRejection::NotLeader => (
             ErrorCode::NotLeaderOrFollower,
             format!("this broker does not lead {partition}"),
@@ -50,8 +51,7 @@ fn append_refusal(partition: &TopicPartition, refusal: &AppendRejection) -> (Err
     }
 }
 
-// RENAME batch_kind batch_error
-pub(crate) fn batch_kind(kind: BatchErrorKind) -> ErrorCode {
+pub(crate) fn batch_error(kind: BatchErrorKind) -> ErrorCode {
     match kind {
         BatchErrorKind::Corrupt => ErrorCode::CorruptMessage,
         BatchErrorKind::Invalid => ErrorCode::InvalidRecord,
@@ -87,8 +87,7 @@ pub(crate) fn log_error(error: &LogError) -> ErrorCode {
     }
 }
 
-// RENAME read_failure read_error
-pub(crate) fn read_failure(failure: &ReadFailure) -> ErrorCode {
+pub(crate) fn read_error(failure: &ReadFailure) -> ErrorCode {
     match failure {
         ReadFailure::NotLeader => ErrorCode::NotLeaderOrFollower,
         ReadFailure::FencedLeaderEpoch => ErrorCode::FencedLeaderEpoch,
@@ -99,8 +98,7 @@ pub(crate) fn read_failure(failure: &ReadFailure) -> ErrorCode {
 }
 
 /// Returns the error code and message for an append that has completed or timed out.
-// RENAME ack_outcome ack_error
-pub(crate) fn ack_outcome(
+pub(crate) fn ack_error(
     partition: &TopicPartition,
     outcome: AckOutcome,
 ) -> (ErrorCode, Option<String>) {
@@ -108,18 +106,18 @@ pub(crate) fn ack_outcome(
         AckOutcome::Done => (ErrorCode::None, None),
         AckOutcome::Waiting => (ErrorCode::RequestTimedOut, Some(timeout_message(partition))),
         AckOutcome::LeadershipEnded => {
-            let why = format!(
+            let message = format!(
                 "{partition} lost its leader before the record was committed: send the record \
                  again"
             );
-            (ErrorCode::NotLeaderOrFollower, Some(why))
+            (ErrorCode::NotLeaderOrFollower, Some(message))
         }
         AckOutcome::DoneBelowMinimum { in_sync, required } => {
-            let why = format!(
+            let message = format!(
                 "the record was written to {partition}, but only {in_sync} in-sync replicas are \
                  left, fewer than min.insync.replicas={required}"
             );
-            (ErrorCode::NotEnoughReplicasAfterAppend, Some(why))
+            (ErrorCode::NotEnoughReplicasAfterAppend, Some(message))
         }
     }
 }
@@ -170,5 +168,3 @@ pub(crate) fn transaction_error(error: TransactionError) -> ErrorCode {
         TransactionError::NotAppended => ErrorCode::UnknownServerError,
     }
 }
-// RENAME all refusal rejection
-// RENAME all why message

@@ -6,26 +6,25 @@ use replicas::locked;
 use replicas::runtime::sync::Mutex;
 
 /// Collects the parts of a response from several coordinators.
-// RENAME Parts ResponseParts
-pub(crate) struct Parts<T> {
+pub(crate) struct ResponseParts<T> {
     /// The parts and the number that are still outstanding. A leaf lock.
     state: Mutex<(Vec<T>, usize)>,
 }
 
-impl<T> Parts<T> {
+impl<T> ResponseParts<T> {
     pub(crate) fn new(parts: Vec<T>) -> Arc<Self> {
-        let open = parts.len();
+        let outstanding = parts.len();
         Arc::new(Self {
-            state: Mutex::new((parts, open)),
+            state: Mutex::new((parts, outstanding)),
         })
     }
 
     /// Completes the part at `index`. Returns all parts once the last one is complete.
     pub(crate) fn complete(&self, index: usize, change: impl FnOnce(&mut T)) -> Option<Vec<T>> {
-        let (parts, open) = &mut *locked(&self.state);
+        let (parts, outstanding) = &mut *locked(&self.state);
         parts.get_mut(index).map(change);
-        *open -= 1;
-        (*open == 0).then(|| std::mem::take(parts))
+        *outstanding -= 1;
+        (*outstanding == 0).then(|| std::mem::take(parts))
     }
 }
 
@@ -51,4 +50,3 @@ impl<T> PartitionResult<T> {
         }
     }
 }
-// RENAME all open outstanding

@@ -24,22 +24,21 @@ const REPORTED_CLIENTS_MAX: usize = 1000;
 struct Quota {
     /// Whether any limit is configured. Lets requests skip the lock otherwise.
     is_set: AtomicBool,
-    // RENAME used usage
-    used: Mutex<RateQuota>,
+    usage: Mutex<RateQuota>,
 }
 
 impl Quota {
     fn new(windows: Windows) -> Self {
         Self {
             is_set: AtomicBool::new(false),
-            used: Mutex::new(RateQuota::new(windows)),
+            usage: Mutex::new(RateQuota::new(windows)),
         }
     }
 
     fn apply(&self, quotas: &SecurityAndQuotas, quota_type: QuotaType) {
         let limits = ClientLimits::from_metadata(quotas, quota_type);
         let is_set = !limits.is_empty();
-        locked(&self.used).set_limits(limits);
+        locked(&self.usage).set_limits(limits);
         self.is_set.store(is_set, Ordering::Relaxed);
     }
 
@@ -48,10 +47,9 @@ impl Quota {
     }
 
     /// Runs `act` under the lock, or returns `T::default()` if no limit is configured.
-    // RENAME with with_quota
-    fn with<T: Default>(&self, act: impl FnOnce(&mut RateQuota) -> T) -> T {
+    fn with_quota<T: Default>(&self, act: impl FnOnce(&mut RateQuota) -> T) -> T {
         match self.is_set() {
-            true => act(&mut locked(&self.used)),
+            true => act(&mut locked(&self.usage)),
             false => T::default(),
         }
     }
@@ -102,16 +100,16 @@ impl ClientQuotas {
     pub(crate) fn request_time_throttle(&self, client: ClientName<'_>, now: Instant) -> Duration {
         let time = self
             .request_time
-            .with(|quota| quota.record(client, 0.0, now));
+            .with_quota(|quota| quota.record(client, 0.0, now));
         time.min(self.window)
     }
 
     /// Records the time spent on a request since `received_at`.
     pub(crate) fn record_request_time(&self, client: ClientName<'_>, received_at: Instant) {
-        self.request_time.with(|quota| {
+        self.request_time.with_quota(|quota| {
             let now = self.clock.now().instant;
-            let per_cent = now.since(received_at).as_secs_f64() * 100.0;
-            quota.record(client, per_cent, now);
+            let percent = now.since(received_at).as_secs_f64() * 100.0;
+            quota.record(client, percent, now);
         });
     }
 
@@ -123,7 +121,7 @@ impl ClientQuotas {
         now: Instant,
     ) -> Duration {
         self.produce
-            .with(|quota| quota.record(client, amount(bytes as u64), now))
+            .with_quota(|quota| quota.record(client, bytes_to_f64(bytes as u64), now))
     }
 
     /// Returns whether consumer fetches must call [`ClientQuotas::record_fetch`].
@@ -136,10 +134,10 @@ impl ClientQuotas {
     pub(crate) fn record_fetch(&self, client: ClientName<'_>, bytes: u64) -> Duration {
         let now = self.clock.now().instant;
         let by_time = self.request_time_throttle(client, now);
-        let by_bytes = self.fetch.with(|quota| {
-            let time = quota.record(client, amount(bytes), now);
+        let by_bytes = self.fetch.with_quota(|quota| {
+            let time = quota.record(client, bytes_to_f64(bytes), now);
             if !time.max(by_time).is_zero() {
-                quota.unrecord(client, amount(bytes), now);
+                quota.unrecord(client, bytes_to_f64(bytes), now);
             }
             time
         });
@@ -148,13 +146,13 @@ impl ClientQuotas {
 
     /// Returns the largest response, in bytes, that a consumer can receive without being throttled.
     pub(crate) fn fetch_bytes_max(&self, client: ClientName<'_>) -> Option<u64> {
-        let most = self.fetch.with(|quota| quota.value_max(client))?;
+        let max_bytes = self.fetch.with_quota(|quota| quota.value_max(client))?;
         #[allow(
             clippy::cast_possible_truncation,
             clippy::cast_sign_loss,
             reason = "quotas are never negative, and saturating a huge quota is harmless"
         )]
-        Some(most as u64)
+        Some(max_bytes as u64)
     }
 
     /// Exports the usage of clients that have a quota.
@@ -178,7 +176,7 @@ impl ClientQuotas {
             ),
         ];
         for (quota, rate, throttle_time) in types {
-            quota.with(|quota| {
+            quota.with_quota(|quota| {
                 for usage in quota.usage(now).take(REPORTED_CLIENTS_MAX) {
                     let labels = [usage.shared_by.user, usage.shared_by.client_id];
                     text.labelled(rate, &labels, usage.rate);
@@ -196,9 +194,6 @@ pub(crate) fn milliseconds(time: Duration) -> i32 {
 }
 
 #[allow(clippy::cast_precision_loss, reason = "a rate need not be exact")]
-// RENAME amount bytes_to_f64
-fn amount(bytes: u64) -> f64 {
+fn bytes_to_f64(bytes: u64) -> f64 {
     bytes as f64
 }
-// RENAME all most max_bytes
-// RENAME all per_cent percent

@@ -87,7 +87,7 @@ impl<S: StoredShard> ShardLoader<S> {
                 return Ok(self.progress());
             }
             Err(ReadFailure::Log(error)) => return Err(error.to_string()),
-            Err(failure) => return Err(error_map::read_failure(&failure).name().to_owned()),
+            Err(failure) => return Err(error_map::read_error(&failure).name().to_owned()),
         };
         let bytes = read
             .records

@@ -101,14 +101,14 @@ impl PartitionWriter<'_> {
             }),
             Err(failure) => {
                 let partition = &self.partition.name;
-                let (_, why) = error_map::append_failure(partition, &failure);
+                let (_, reason) = error_map::append_error(partition, &failure);
                 if !matches!(failure, AppendFailure::Sequence(_)) {
-                    tracing::warn!(%partition, "cannot store {}: {why}", S::CONTENT);
+                    tracing::warn!(%partition, "cannot store {}: {reason}", S::CONTENT);
                 }
                 if let AppendFailure::Log(error) = &failure {
                     self.effects.note_disk_failure(self.partition, error);
                 }
-                Err(not_committed(&failure))
+                Err(to_write_failure(&failure))
             }
         }
     }
@@ -126,7 +126,7 @@ fn build_batch<S: StoredShard>(
         let (key, value) = S::encode(record).ok()?;
         builder.append(now.wall, Some(&key), value.as_deref(), &[]);
     }
-    Batch::first(&builder.build()).ok()
+    Batch::parse_first(&builder.build()).ok()
 }
 
 pub(super) fn is_committed(outcome: AckOutcome) -> bool {
@@ -137,8 +137,7 @@ pub(super) fn is_committed(outcome: AckOutcome) -> bool {
 }
 
 /// Maps an append failure to the coordinator's error type.
-// RENAME not_committed to_write_failure
-fn not_committed(failure: &AppendFailure) -> WriteFailure {
+fn to_write_failure(failure: &AppendFailure) -> WriteFailure {
     match failure {
         AppendFailure::Rejected(AppendRejection::NotLeader) => WriteFailure::NotCoordinator,
         AppendFailure::Rejected(
@@ -162,4 +161,3 @@ fn not_committed(failure: &AppendFailure) -> WriteFailure {
         AppendFailure::Log(_) => WriteFailure::Rejected,
     }
 }
-// RENAME all why reason

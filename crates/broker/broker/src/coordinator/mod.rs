@@ -101,11 +101,11 @@ impl Coordinators {
         CoordinatorRuntime<S>: Send + Sync + 'static,
     {
         let config = Arc::clone(&self.schedule.shared.config);
-        let kind = Arc::new(CoordinatorRuntime::new(&self.schedule, move || {
+        let runtime = Arc::new(CoordinatorRuntime::new(&self.schedule, move || {
             new_shard(&config)
         }));
-        self.runtimes.push(kind.clone());
-        kind
+        self.runtimes.push(runtime.clone());
+        runtime
     }
 
     /// Applies leadership changes of the internal topics, feature changes and topic deletions.
@@ -116,8 +116,8 @@ impl Coordinators {
         delta: &Delta,
         partitions: &PartitionTable,
     ) {
-        for kind in &self.runtimes {
-            kind.apply(cx, image, delta, partitions);
+        for runtime in &self.runtimes {
+            runtime.apply(cx, image, delta, partitions);
         }
     }
 
@@ -131,8 +131,8 @@ impl Coordinators {
         until: Offset,
     ) {
         if log::is_committed(outcome) {
-            for kind in &self.runtimes {
-                kind.committed(cx, partition, until);
+            for runtime in &self.runtimes {
+                runtime.on_committed(cx, partition, until);
             }
         }
     }
@@ -140,16 +140,16 @@ impl Coordinators {
     /// Resigns the coordinator of a partition whose log went offline before the metadata reflects
     /// it, so that clients look for a new coordinator.
     pub(crate) fn resign(&self, cx: &mut Context<'_>, partition: &Arc<HostedPartition>) {
-        for kind in &self.runtimes {
-            kind.resign(cx, partition);
+        for runtime in &self.runtimes {
+            runtime.resign(cx, partition);
         }
     }
 
     /// Handles expired timeouts and continues loading.
     pub(crate) fn tick(&self, cx: &mut Context<'_>) {
         if self.schedule.take_if_due(cx.now.instant) {
-            for kind in &self.runtimes {
-                kind.tick(cx);
+            for runtime in &self.runtimes {
+                runtime.tick(cx);
             }
         }
     }
@@ -164,8 +164,7 @@ trait AnyRuntime {
         delta: &Delta,
         partitions: &PartitionTable,
     );
-    // RENAME committed on_committed
-    fn committed(&self, cx: &mut Context<'_>, partition: &Arc<HostedPartition>, until: Offset);
+    fn on_committed(&self, cx: &mut Context<'_>, partition: &Arc<HostedPartition>, until: Offset);
     fn resign(&self, cx: &mut Context<'_>, partition: &Arc<HostedPartition>);
     fn tick(&self, cx: &mut Context<'_>);
 }
@@ -180,8 +179,8 @@ impl Schedule {
     /// Ensures that the coordinators are ticked no later than `at`.
     fn wake_at(&self, at: Instant, out: &mut Vec<Output>) {
         if at < Instant(self.next.fetch_min(at.0, Ordering::Relaxed)) {
-            let due = TimerEvent::Task(Task::Coordinators);
-            self.shared.deadlines.schedule(at, due, out);
+            let event = TimerEvent::Task(Task::Coordinators);
+            self.shared.deadlines.schedule(at, event, out);
         }
     }
 
@@ -195,5 +194,3 @@ impl Schedule {
         is_due
     }
 }
-// RENAME all kind runtime
-// RENAME all due event

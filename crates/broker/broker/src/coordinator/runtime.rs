@@ -96,31 +96,29 @@ impl<A> ParkedRequests<A> {
 
     /// Sends a response for each result. The reply to the `current` request is returned instead of
     /// being sent.
-    // RENAME local now current_reply
     fn respond(
         &mut self,
-        answers: Vec<(Ticket, A)>,
+        results: Vec<(Ticket, A)>,
         current: Option<Ticket>,
         out: &mut Vec<Output>,
     ) -> Reply {
-        let mut now = Reply::Later;
-        for (ticket, answer) in answers {
+        let mut current_reply = Reply::Later;
+        for (ticket, result) in results {
             let Some((request, respond)) = self.requests.remove(&ticket) else {
                 continue;
             };
-            let reply = respond(Ok(answer));
+            let reply = respond(Ok(result));
             if Some(ticket) == current {
-                now = reply;
+                current_reply = reply;
             } else {
-                send(request, reply, out);
+                send_reply(request, reply, out);
             }
         }
-        now
+        current_reply
     }
 }
 
-// RENAME send send_reply
-fn send(request: RequestId, reply: Reply, out: &mut Vec<Output>) {
+fn send_reply(request: RequestId, reply: Reply, out: &mut Vec<Output>) {
     if !matches!(reply, Reply::Later) {
         out.push(Output::Reply(request, reply));
     }
@@ -149,13 +147,11 @@ impl<S: StoredShard> CoordinatorRuntime<S> {
         }
     }
 
-    // RENAME all led_partitions
-    fn all(&self) -> Vec<Arc<LedPartition<S>>> {
+    fn led_partitions(&self) -> Vec<Arc<LedPartition<S>>> {
         locked(&self.partitions).values().cloned().collect()
     }
 
-    // RENAME coordinator_of coordinator_for_key
-    fn coordinator_of(&self, key: &str) -> Option<Arc<LedPartition<S>>> {
+    fn coordinator_for_key(&self, key: &str) -> Option<Arc<LedPartition<S>>> {
         let image = self.schedule.shared.image.load();
         let partitions = image.topic(S::TOPIC)?.partition_count();
         let led = locked(&self.partitions);
@@ -172,7 +168,7 @@ impl<S: StoredShard> CoordinatorRuntime<S> {
         act: impl FnOnce(&mut S, Ticket, &mut Step<'_, S>),
         respond: impl FnOnce(Result<S::Response, Unavailable>) -> M + Send + 'static,
     ) -> Reply {
-        self.submit_part(cx, to, key, act, |answer| Some(respond(answer)))
+        self.submit_part(cx, to, key, act, |result| Some(respond(result)))
     }
 
     /// Like [`Self::submit`], for one part of a request that spans several keys. `respond` returns
@@ -185,7 +181,7 @@ impl<S: StoredShard> CoordinatorRuntime<S> {
         act: impl FnOnce(&mut S, Ticket, &mut Step<'_, S>),
         respond: impl FnOnce(Result<S::Response, Unavailable>) -> Option<M> + Send + 'static,
     ) -> Reply {
-        let led = self.coordinator_of(key);
+        let led = self.coordinator_for_key(key);
         self.submit_to(cx, to, led, Verification::NotRequested, act, respond)
     }
 
@@ -200,8 +196,8 @@ impl<S: StoredShard> CoordinatorRuntime<S> {
         act: impl FnOnce(&mut S, Ticket, &mut Step<'_, S>),
         respond: impl FnOnce(Result<S::Response, Unavailable>) -> M + Send + 'static,
     ) -> Reply {
-        let led = self.coordinator_of(key);
-        let respond = |answer| Some(respond(answer));
+        let led = self.coordinator_for_key(key);
+        let respond = |result| Some(respond(result));
         self.submit_to(cx, to, led, verification, act, respond)
     }
 
@@ -227,8 +223,8 @@ impl<S: StoredShard> CoordinatorRuntime<S> {
         act: impl FnOnce(&mut S, Ticket, &mut Step<'_, S>),
         respond: impl FnOnce(Result<S::Response, Unavailable>) -> Option<M> + Send + 'static,
     ) -> Reply {
-        let respond = move |answer| {
-            let response = respond(answer);
+        let respond = move |result| {
+            let response = respond(result);
             response.map_or(Reply::Later, |response| to.reply(&response))
         };
         let Some(led) = led else {
@@ -237,8 +233,8 @@ impl<S: StoredShard> CoordinatorRuntime<S> {
         match &mut *locked(&led.state) {
             State::Active(active) => {
                 let ticket = active.waiting.park(to.id, Box::new(respond));
-                let asking = Some((ticket, verification));
-                self.run(cx, &led, active, asking, |coordinator, now, log| {
+                let requester = Some((ticket, verification));
+                self.run(cx, &led, active, requester, |coordinator, now, log| {
                     coordinator.execute(now, log, |shard, step| act(shard, ticket, step))
                 })
             }
@@ -250,7 +246,7 @@ impl<S: StoredShard> CoordinatorRuntime<S> {
     /// Runs a read-only function on the shard for `key`.
     pub(crate) fn read<T>(&self, key: &str, visit: impl FnOnce(&S) -> T) -> Result<T, Unavailable> {
         let led = self
-            .coordinator_of(key)
+            .coordinator_for_key(key)
             .ok_or(Unavailable::NotCoordinator)?;
         match &*locked(&led.state) {
             State::Active(active) => Ok(visit(active.coordinator.shard())),
@@ -270,7 +266,7 @@ impl<S: StoredShard> CoordinatorRuntime<S> {
         &self,
         mut visit: impl FnMut(Leadership, &S),
     ) -> Result<(), Unavailable> {
-        for led in self.all() {
+        for led in self.led_partitions() {
             match &*locked(&led.state) {
                 State::Active(active) => visit(led.leadership(), active.coordinator.shard()),
                 State::Loading(_) => return Err(Unavailable::Loading),
@@ -326,10 +322,10 @@ impl<S: StoredShard> CoordinatorRuntime<S> {
             verification: current
                 .map_or(Verification::NotRequested, |(_, verification)| verification),
         };
-        let asking = current.map(|(ticket, _)| ticket);
-        let answers = call(&mut active.coordinator, cx.now, &mut log);
+        let requester = current.map(|(ticket, _)| ticket);
+        let results = call(&mut active.coordinator, cx.now, &mut log);
         cx.effects.coordinators_have_work |= active.coordinator.shard().has_work();
-        let reply = active.waiting.respond(answers, asking, cx.out);
+        let reply = active.waiting.respond(results, requester, cx.out);
         let deadline = active.coordinator.next_deadline();
         self.schedule.wake_at(deadline, cx.out);
         reply
@@ -341,7 +337,7 @@ impl<S: StoredShard> CoordinatorRuntime<S> {
         cx: &mut Context<'_>,
         mut act: impl FnMut(Leadership, &mut S),
     ) {
-        for led in self.all() {
+        for led in self.led_partitions() {
             if let State::Active(active) = &mut *locked(&led.state)
                 && active.coordinator.shard().has_work()
             {
@@ -374,7 +370,7 @@ impl<S: StoredShard> CoordinatorRuntime<S> {
         wanted: BTreeMap<PartitionIndex, (Arc<HostedPartition>, LeaderEpoch)>,
     ) {
         let mut ended = Vec::new();
-        let mut begun = Vec::new();
+        let mut started = Vec::new();
         {
             let mut all = locked(&self.partitions);
             let is_wanted = |index: &PartitionIndex, led: &LedPartition<S>| {
@@ -397,7 +393,7 @@ impl<S: StoredShard> CoordinatorRuntime<S> {
                         leader_epoch,
                         state: Mutex::new(State::Loading(ShardLoader::new(shard))),
                     });
-                    begun.push(led.clone());
+                    started.push(led.clone());
                     led
                 });
             }
@@ -405,7 +401,7 @@ impl<S: StoredShard> CoordinatorRuntime<S> {
         for led in ended {
             led.resign(cx);
         }
-        for led in begun {
+        for led in started {
             self.load(cx, &led);
         }
     }
@@ -463,7 +459,7 @@ impl<S: StoredShard> CoordinatorRuntime<S> {
     /// Logs one message once all partitions are loaded. The caller must not hold a coordinator's
     /// lock.
     fn log_if_all_loaded(&self) {
-        let all = self.all();
+        let all = self.led_partitions();
         let is_loading =
             |led: &Arc<LedPartition<S>>| matches!(*locked(&led.state), State::Loading(_));
         if !all.iter().any(is_loading) {
@@ -501,7 +497,7 @@ impl<S: StoredShard> AnyRuntime for CoordinatorRuntime<S> {
             self.update_leaderships(cx, led);
         }
         if !delta.features.is_empty() {
-            for led in self.all() {
+            for led in self.led_partitions() {
                 if let State::Active(active) = &mut *locked(&led.state) {
                     self.write(cx, &led, active, |shard, _| shard.set_features(image));
                 }
@@ -515,7 +511,7 @@ impl<S: StoredShard> AnyRuntime for CoordinatorRuntime<S> {
         if removed.is_empty() {
             return;
         }
-        for led in self.all() {
+        for led in self.led_partitions() {
             if let State::Active(active) = &mut *locked(&led.state) {
                 self.write(cx, &led, active, |shard, step| {
                     shard.topics_deleted(&removed, step);
@@ -524,7 +520,7 @@ impl<S: StoredShard> AnyRuntime for CoordinatorRuntime<S> {
         }
     }
 
-    fn committed(&self, cx: &mut Context<'_>, partition: &Arc<HostedPartition>, until: Offset) {
+    fn on_committed(&self, cx: &mut Context<'_>, partition: &Arc<HostedPartition>, until: Offset) {
         let led = locked(&self.partitions)
             .get(&partition.name.partition)
             .cloned();
@@ -541,9 +537,9 @@ impl<S: StoredShard> AnyRuntime for CoordinatorRuntime<S> {
         let ended = {
             let mut all = locked(&self.partitions);
             let index = partition.name.partition;
-            let found = all.get(&index);
-            let is_it = found.is_some_and(|led| Arc::ptr_eq(&led.partition, partition));
-            is_it.then(|| all.remove(&index)).flatten()
+            let entry = all.get(&index);
+            let is_same_partition = entry.is_some_and(|led| Arc::ptr_eq(&led.partition, partition));
+            is_same_partition.then(|| all.remove(&index)).flatten()
         };
         if let Some(led) = ended {
             led.resign(cx);
@@ -551,7 +547,7 @@ impl<S: StoredShard> AnyRuntime for CoordinatorRuntime<S> {
     }
 
     fn tick(&self, cx: &mut Context<'_>) {
-        for led in self.all() {
+        for led in self.led_partitions() {
             let mut state = locked(&led.state);
             match &mut *state {
                 State::Active(active) => {
@@ -595,7 +591,7 @@ impl<S: StoredShard> LedPartition<S> {
         };
         waiting.respond(coordinator.resign(cx.now), None, cx.out);
         for (request, respond) in waiting.requests.into_values() {
-            send(request, respond(Err(Unavailable::NotCoordinator)), cx.out);
+            send_reply(request, respond(Err(Unavailable::NotCoordinator)), cx.out);
         }
     }
 }
@@ -614,9 +610,3 @@ mod tests {
         assert_eq!(partition_of("console-consumer-12345", 1), PartitionIndex(0));
     }
 }
-// RENAME all answer result
-// RENAME all answers results
-// RENAME all asking requester
-// RENAME all is_it is_same_partition
-// RENAME all found entry
-// RENAME all begun started

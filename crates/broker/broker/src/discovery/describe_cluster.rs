@@ -24,7 +24,7 @@ pub(crate) fn describe_cluster(
     body: DescribeClusterRequest,
 ) -> Reply {
     if request.version() >= 1 && body.endpoint_type != BROKERS {
-        let (error, why) = match body.endpoint_type {
+        let (error, message) = match body.endpoint_type {
             CONTROLLERS => (
                 ErrorCode::MismatchedEndpointType,
                 "only controllers describe controllers: connect to the listener of one with \
@@ -37,7 +37,7 @@ pub(crate) fn describe_cluster(
         };
         return request.reply(&DescribeClusterResponse {
             error_code: error.code(),
-            error_message: Some(Text::from(why)),
+            error_message: Some(Text::from(message)),
             ..DescribeClusterResponse::default()
         });
     }
@@ -69,4 +69,3 @@ pub(crate) fn describe_cluster(
         ..DescribeClusterResponse::default()
     })
 }
-// RENAME all why message

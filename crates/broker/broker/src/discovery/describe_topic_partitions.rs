@@ -19,10 +19,6 @@ use super::metadata::is_offline;
 use crate::api::access::{Access, OPERATIONS_OMITTED, Operation, Resource};
 use crate::api::request::Request;
 
-// RENAME local is_there is_requested
-// RENAME local asked requested_limit
-// RENAME local left remaining
-// RENAME local first start
 pub(crate) fn describe_topic_partitions(
     shared: &Shared,
     _: &mut Context<'_>,
@@ -31,8 +27,8 @@ pub(crate) fn describe_topic_partitions(
 ) -> Reply {
     if let Some(cursor) = &body.cursor {
         let all = body.topics.is_empty();
-        let is_there = all || body.topics.iter().any(|it| it.name == cursor.topic_name);
-        if cursor.partition_index < 0 || !is_there {
+        let is_requested = all || body.topics.iter().any(|it| it.name == cursor.topic_name);
+        if cursor.partition_index < 0 || !is_requested {
             return request.reply(&error_response(&body, ErrorCode::InvalidRequest));
         }
     }
@@ -47,23 +43,23 @@ pub(crate) fn describe_topic_partitions(
     }
     names.sort();
     names.dedup();
-    let first = body
+    let start = body
         .cursor
         .as_ref()
         .map(|cursor| (cursor.topic_name.clone(), cursor.partition_index));
-    if let Some((topic, _)) = &first {
+    if let Some((topic, _)) = &start {
         names.retain(|name| name >= topic);
     }
-    let asked = u32::try_from(body.response_partition_limit).unwrap_or(0);
-    let limit = asked.min(shared.config.network.request_partitions_max);
+    let requested_limit = u32::try_from(body.response_partition_limit).unwrap_or(0);
+    let limit = requested_limit.min(shared.config.network.request_partitions_max);
     let mut response = DescribeTopicPartitionsResponse::default();
-    let mut left = usize::try_from(limit.max(1)).unwrap_or(usize::MAX);
+    let mut remaining = usize::try_from(limit.max(1)).unwrap_or(usize::MAX);
     for name in names {
-        let from = match &first {
+        let from = match &start {
             Some((topic, partition)) if *topic == name => *partition,
             _ => 0,
         };
-        if left == 0 {
+        if remaining == 0 {
             response.next_cursor = Some(Cursor {
                 topic_name: name,
                 partition_index: 0,
@@ -79,9 +75,9 @@ pub(crate) fn describe_topic_partitions(
             }
         };
         let (mut described, next) =
-            describe_page(&image, &request.from.listener, topic, from, left);
+            describe_page(&image, &request.from.listener, topic, from, remaining);
         described.topic_authorized_operations = access.operations(Resource::topic(&name));
-        left -= described.partitions.len();
+        remaining -= described.partitions.len();
         response.topics.push(described);
         if let Some(partition_index) = next {
             response.next_cursor = Some(Cursor {
@@ -95,15 +91,14 @@ pub(crate) fn describe_topic_partitions(
 }
 
 /// Builds a response that fails every requested topic with `error`.
-// RENAME local asked topic
 fn error_response(
     body: &DescribeTopicPartitionsRequest,
     error: ErrorCode,
 ) -> DescribeTopicPartitionsResponse {
     let topics = body.topics.iter();
-    let topics = topics.map(|asked| DescribeTopicPartitionsResponseTopic {
+    let topics = topics.map(|topic| DescribeTopicPartitionsResponseTopic {
         error_code: error.code(),
-        name: Some(asked.name.clone()),
+        name: Some(topic.name.clone()),
         topic_authorized_operations: OPERATIONS_OMITTED,
         ..DescribeTopicPartitionsResponseTopic::default()
     });
@@ -165,7 +160,6 @@ fn describe_page(
     (described, next)
 }
 
-// RENAME local led has_leader
 fn describe_partition(
     image: &Image,
     listener: &str,
@@ -178,8 +172,8 @@ fn describe_partition(
             .broker(id)
             .is_some_and(|broker| !broker.fenced && broker.endpoint(listener).is_some())
     };
-    let led = registered.has_leader() && reachable(registered.leader);
-    let error = if led {
+    let has_leader = registered.has_leader() && reachable(registered.leader);
+    let error = if has_leader {
         ErrorCode::None
     } else {
         ErrorCode::LeaderNotAvailable
@@ -187,7 +181,7 @@ fn describe_partition(
     DescribeTopicPartitionsResponsePartition {
         error_code: error.code(),
         partition_index: index.0,
-        leader_id: if led {
+        leader_id: if has_leader {
             registered.leader.0
         } else {
             BrokerId::NONE.0

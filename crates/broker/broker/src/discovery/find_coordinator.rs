@@ -46,15 +46,21 @@ pub(crate) fn find_coordinator(
 ) -> Reply {
     let image = discovery.shared.image.load();
     let access = request.access(&image);
-    let one = (request.version() < BATCHED_VERSION).then_some(&body.key);
-    let keys = || one.into_iter().chain(&body.coordinator_keys);
-    let may_find = |key: &Text| match resource(body.key_type, key) {
+    let single_key = (request.version() < BATCHED_VERSION).then_some(&body.key);
+    let keys = || single_key.into_iter().chain(&body.coordinator_keys);
+    let may_find = |key: &Text| match acl_resource(body.key_type, key) {
         Some(resource) => access.may(Operation::Describe, resource),
         None => true,
     };
     let has_coordinator = |key: &Text| {
         body.key_type != TRANSACTION
-            || availability::check(&discovery.shared, rejected_transactions, request, key).is_ok()
+            || availability::check_transaction_support(
+                &discovery.shared,
+                rejected_transactions,
+                request,
+                key,
+            )
+            .is_ok()
     };
     // Do not create the internal topic for keys that the client cannot use.
     if !keys().any(may_find) || !keys().all(has_coordinator) {
@@ -67,7 +73,7 @@ pub(crate) fn find_coordinator(
         );
         return request.reply(&response);
     }
-    let missing = topic_of(body.key_type);
+    let missing = internal_topic_for(body.key_type);
     let missing = missing.filter(|topic| request.topics(&image).internal(topic).is_none());
     drop(image);
     if let Some(topic) = missing {
@@ -81,8 +87,7 @@ pub(crate) fn find_coordinator(
 }
 
 /// Returns the resource on which the client needs DESCRIBE permission.
-// RENAME resource acl_resource
-fn resource(key_type: i8, key: &str) -> Option<Resource<'_>> {
+fn acl_resource(key_type: i8, key: &str) -> Option<Resource<'_>> {
     match key_type {
         GROUP => Some(Resource::group(key)),
         TRANSACTION => Some(Resource::transactional_id(key)),
@@ -91,8 +96,7 @@ fn resource(key_type: i8, key: &str) -> Option<Resource<'_>> {
 }
 
 /// Returns the internal topic for a key type.
-// RENAME topic_of internal_topic_for
-pub(crate) fn topic_of(key_type: i8) -> Option<&'static str> {
+pub(crate) fn internal_topic_for(key_type: i8) -> Option<&'static str> {
     match key_type {
         GROUP => Some(CONSUMER_OFFSETS),
         TRANSACTION => Some(TRANSACTION_STATE),
@@ -109,13 +113,13 @@ pub(crate) fn coordinator_response(
     body: &FindCoordinatorRequest,
 ) -> FindCoordinatorResponse {
     let image = shared.image.load();
-    let access = Access::of(&shared.config, requester, &image);
+    let access = Access::from_config(&shared.config, requester, &image);
     let find = |key: &str| {
-        if let Some(resource) = resource(body.key_type, key) {
+        if let Some(resource) = acl_resource(body.key_type, key) {
             let allowed = access.check(Operation::Describe, resource);
             allowed.map_err(|error| (error, Text::from("DESCRIBE is not allowed.")))?;
         }
-        find_one(&image, to.version, listener, body.key_type, key)
+        find_for_key(&image, to.version, listener, body.key_type, key)
     };
     if to.version < BATCHED_VERSION {
         return match find(&body.key) {
@@ -130,9 +134,9 @@ pub(crate) fn coordinator_response(
                 port,
                 ..FindCoordinatorResponse::default()
             },
-            Err((error, why)) => FindCoordinatorResponse {
+            Err((error, reason)) => FindCoordinatorResponse {
                 error_code: error.code(),
-                error_message: Some(why),
+                error_message: Some(reason),
                 node_id: -1,
                 port: -1,
                 ..FindCoordinatorResponse::default()
@@ -140,7 +144,7 @@ pub(crate) fn coordinator_response(
         };
     }
     let keys = body.coordinator_keys.iter().enumerate();
-    let coordinators = keys.map(|(at, key)| match find(key) {
+    let coordinators = keys.map(|(index, key)| match find(key) {
         Ok(CoordinatorAddress {
             node_id,
             host,
@@ -152,12 +156,12 @@ pub(crate) fn coordinator_response(
             port,
             ..Coordinator::default()
         },
-        Err((error, why)) => Coordinator {
+        Err((error, reason)) => Coordinator {
             key: key.clone(),
             node_id: -1,
             port: -1,
             error_code: error.code(),
-            error_message: (at < ERROR_MESSAGES_MAX).then_some(why),
+            error_message: (index < ERROR_MESSAGES_MAX).then_some(reason),
             ..Coordinator::default()
         },
     });
@@ -167,8 +171,7 @@ pub(crate) fn coordinator_response(
     }
 }
 
-// RENAME find_one find_for_key
-fn find_one(
+fn find_for_key(
     image: &Image,
     version: i16,
     listener: &str,
@@ -176,17 +179,17 @@ fn find_one(
     key: &str,
 ) -> Result<CoordinatorAddress, (ErrorCode, Text)> {
     if key_type == TRANSACTION
-        && let Err(without) = image.transaction_version()
+        && let Err(unavailable) = image.transaction_version()
     {
-        let why = availability::unavailable_message(without);
+        let reason = availability::unavailable_message(unavailable);
         return Err((
             availability::fatal_find_coordinator_error(version),
-            Text::from(why),
+            Text::from(reason),
         ));
     }
-    let topic = topic_of(key_type).ok_or(ErrorCode::InvalidRequest);
-    let place = topic.and_then(|topic| locate_coordinator(image, listener, topic, key));
-    place.map_err(|error| (error, Text::from(message(error))))
+    let topic = internal_topic_for(key_type).ok_or(ErrorCode::InvalidRequest);
+    let address = topic.and_then(|topic| locate_coordinator(image, listener, topic, key));
+    address.map_err(|error| (error, Text::from(error_message(error))))
 }
 
 fn locate_coordinator(
@@ -215,15 +218,9 @@ fn locate_coordinator(
     })
 }
 
-// RENAME message error_message
-fn message(error: ErrorCode) -> &'static str {
+fn error_message(error: ErrorCode) -> &'static str {
     match error {
         ErrorCode::CoordinatorNotAvailable => "The coordinator is not available.",
         _ => "This kind of coordinator is not supported.",
     }
 }
-// RENAME all why reason
-// RENAME all one single_key
-// RENAME all without unavailable
-// RENAME all place address
-// RENAME all at index

@@ -33,11 +33,11 @@ pub(crate) fn metadata(
     request: &Request<'_>,
     body: MetadataRequest,
 ) -> Reply {
-    let is_unclear = |topic: &MetadataRequestTopic| {
+    let is_invalid = |topic: &MetadataRequestTopic| {
         let by_id = !topic.topic_id.is_zero();
         topic.name.is_none() && !by_id || by_id && request.version() < TOPIC_ID_VERSION
     };
-    if body.topics.iter().flatten().any(is_unclear) {
+    if body.topics.iter().flatten().any(is_invalid) {
         return request.reply(&error_response(&body, ErrorCode::InvalidRequest));
     }
     let image = discovery.shared.image.load();
@@ -67,20 +67,20 @@ pub(crate) fn metadata_response(
     body: &MetadataRequest,
 ) -> MetadataResponse {
     let image = discovery.shared.image.load();
-    let access = Access::of(&discovery.shared.config, requester, &image);
+    let access = Access::from_config(&discovery.shared.config, requester, &image);
     // Recently fenced brokers are omitted from a request for brokers only, because tools may then
     // contact every listed broker.
-    let asks_for_topics = body.topics.as_ref().is_none_or(|it| !it.is_empty());
+    let requests_topics = body.topics.as_ref().is_none_or(|it| !it.is_empty());
     let fenced = &discovery.leader_queries.fenced;
     let limit = discovery.shared.config.session_timeout;
     let is_listed = |broker: &BrokerRegistration| {
-        !broker.fenced || asks_for_topics && fenced.contains(broker, now.instant, limit)
+        !broker.fenced || requests_topics && fenced.contains(broker, now.instant, limit)
     };
     let all = image.brokers().values();
     let brokers = all
         .filter(|broker| is_listed(broker))
         .filter_map(|broker| describe_broker(broker, listener));
-    let creates =
+    let auto_create =
         discovery.shared.config.replica.auto_create_topics && body.allow_auto_topic_creation;
     let mut topics = match &body.topics {
         None => all_topics(access, &image, listener),
@@ -89,13 +89,20 @@ pub(crate) fn metadata_response(
             all_topics(access, &image, listener)
         }
         Some(topics) => {
-            let mut once = BTreeSet::new();
+            let mut seen = BTreeSet::new();
             let topics = topics
                 .iter()
-                .filter(|asked| once.insert((&asked.name, asked.topic_id)));
+                .filter(|requested| seen.insert((&requested.name, requested.topic_id)));
             topics
-                .map(|asked| {
-                    describe_requested_topic(discovery, access, &image, listener, asked, creates)
+                .map(|requested| {
+                    describe_requested_topic(
+                        discovery,
+                        access,
+                        &image,
+                        listener,
+                        requested,
+                        auto_create,
+                    )
                 })
                 .collect()
         }
@@ -105,11 +112,11 @@ pub(crate) fn metadata_response(
         add_authorized_operations(access, &mut topics);
     }
     let mut brokers: Vec<_> = brokers.collect();
-    let is_useless =
+    let is_isolated =
         hide_isolated_leaderships(&discovery.shared, &discovery.replicas, &image, &mut topics);
     // Clients keep using a connected broker for as long as it is listed, so an isolated broker
     // omits itself.
-    if is_useless && body.topics.is_some() {
+    if is_isolated && body.topics.is_some() {
         brokers.retain(|listed| listed.node_id != discovery.shared.id.0);
     }
     MetadataResponse {
@@ -146,7 +153,7 @@ fn hide_isolated_leaderships(
     image: &Image,
     topics: &mut [MetadataResponseTopic],
 ) -> bool {
-    let (mut disowns, mut leads) = (false, false);
+    let (mut has_hidden, mut leads_others) = (false, false);
     for topic in topics {
         let partitions = topic.partitions.iter_mut();
         for partition in partitions.filter(|it| it.leader_id == shared.id.0) {
@@ -155,25 +162,25 @@ fn hide_isolated_leaderships(
             if registered.is_some_and(|it| replicas.is_isolated_leader(image, it)) {
                 partition.error_code = ErrorCode::LeaderNotAvailable.code();
                 partition.leader_id = BrokerId::NONE.0;
-                disowns = true;
+                has_hidden = true;
             } else {
-                leads = true;
+                leads_others = true;
             }
         }
     }
-    disowns && !leads
+    has_hidden && !leads_others
 }
 
 /// Adds the authorized operations of each topic. As in Kafka, they are omitted for unknown topic
 /// IDs and unauthorized topics.
 fn add_authorized_operations(access: Access<'_>, topics: &mut [MetadataResponseTopic]) {
-    let without = [
+    let excluded_errors = [
         ErrorCode::UnknownTopicId,
         ErrorCode::TopicAuthorizationFailed,
     ];
-    let without = without.map(ErrorCode::code);
+    let excluded_errors = excluded_errors.map(ErrorCode::code);
     let topics = topics.iter_mut();
-    for topic in topics.filter(|it| !without.contains(&it.error_code)) {
+    for topic in topics.filter(|it| !excluded_errors.contains(&it.error_code)) {
         let name = topic.name.as_deref().unwrap_or_default();
         topic.topic_authorized_operations = access.operations(Resource::topic(name));
     }
@@ -207,22 +214,22 @@ fn describe_requested_topic(
     image: &Image,
     listener: &str,
     requested: &MetadataRequestTopic,
-    creates: bool,
+    auto_create: bool,
 ) -> MetadataResponseTopic {
     let by_id = !requested.topic_id.is_zero();
     let topics = access.topics();
-    let known = match &requested.name {
+    let lookup = match &requested.name {
         _ if by_id => topics.by_id(requested.topic_id, Operation::Describe),
         Some(name) => topics.by_name(name, Operation::Describe),
         None => Err(ErrorCode::InvalidRequest),
     };
-    let unknown = match known {
+    let lookup_error = match lookup {
         Ok(topic) => return describe_topic(image, listener, topic),
         Err(error) => error,
     };
-    if unknown == ErrorCode::TopicAuthorizationFailed {
+    if lookup_error == ErrorCode::TopicAuthorizationFailed {
         return MetadataResponseTopic {
-            error_code: unknown.code(),
+            error_code: lookup_error.code(),
             name: requested.name.clone().filter(|_| !by_id),
             topic_id: requested.topic_id,
             topic_authorized_operations: OPERATIONS_OMITTED,
@@ -231,7 +238,9 @@ fn describe_requested_topic(
     }
     let error = match &requested.name {
         _ if by_id => ErrorCode::UnknownTopicId,
-        Some(name) if creates && !is_creatable(access, name) => ErrorCode::TopicAuthorizationFailed,
+        Some(name) if auto_create && !is_creatable(access, name) => {
+            ErrorCode::TopicAuthorizationFailed
+        }
         Some(name) if TopicName::new(name).is_err() => ErrorCode::InvalidTopicException,
         Some(name) => topic_creation::creation_error(discovery, name)
             .unwrap_or(ErrorCode::UnknownTopicOrPartition),
@@ -254,10 +263,10 @@ fn describe_requested_topic(
 /// Builds a response that fails every requested topic with `error`.
 fn error_response(body: &MetadataRequest, error: ErrorCode) -> MetadataResponse {
     let topics = body.topics.iter().flatten();
-    let topics = topics.map(|asked| MetadataResponseTopic {
+    let topics = topics.map(|requested| MetadataResponseTopic {
         error_code: error.code(),
-        name: Some(asked.name.clone().unwrap_or_default()),
-        topic_id: asked.topic_id,
+        name: Some(requested.name.clone().unwrap_or_default()),
+        topic_id: requested.topic_id,
         topic_authorized_operations: OPERATIONS_OMITTED,
         ..MetadataResponseTopic::default()
     });
@@ -282,16 +291,16 @@ fn missing_topics(access: Access<'_>, version: i16, body: &MetadataRequest) -> B
     // Versions below 4 always allow automatic creation.
     let topics = access.topics();
     let may_create = version < 4 || body.allow_auto_topic_creation;
-    let asked = body
+    let requested = body
         .topics
         .iter()
         .flatten()
         .filter(|topic| may_create && topic.topic_id == Uuid::ZERO);
-    asked
+    requested
         .filter_map(|topic| topic.name.as_ref())
         .filter(|name| {
-            let known = topics.by_name(name, Operation::Describe);
-            known.err() == Some(ErrorCode::UnknownTopicOrPartition) && is_creatable(access, name)
+            let lookup = topics.by_name(name, Operation::Describe);
+            lookup.err() == Some(ErrorCode::UnknownTopicOrPartition) && is_creatable(access, name)
         })
         .filter_map(|name| TopicName::new(name).ok())
         .collect()
@@ -308,10 +317,10 @@ pub(crate) fn is_offline(
     let Some(broker) = image.broker(replica) else {
         return true;
     };
-    let is_stored = partition
+    let has_online_directory = partition
         .directory(replica)
         .is_none_or(|directory| broker.has_online_directory(directory));
-    broker.fenced || broker.endpoint(listener).is_none() || !is_stored
+    broker.fenced || broker.endpoint(listener).is_none() || !has_online_directory
 }
 
 fn describe_topic(image: &Image, listener: &str, topic: &Topic) -> MetadataResponseTopic {
@@ -357,15 +366,3 @@ fn describe_topic(image: &Image, listener: &str, topic: &Topic) -> MetadataRespo
         ..MetadataResponseTopic::default()
     }
 }
-// RENAME all is_unclear is_invalid
-// RENAME all asks_for_topics requests_topics
-// RENAME all creates auto_create
-// RENAME all once seen
-// RENAME all is_useless is_isolated
-// RENAME all disowns has_hidden
-// RENAME all leads leads_others
-// RENAME all known lookup
-// RENAME all unknown lookup_error
-// RENAME all without excluded_errors
-// RENAME all asked requested
-// RENAME all is_stored has_online_directory

@@ -38,9 +38,8 @@ impl Discovery {
     }
 
     /// Drops the waiting requests of a closed connection.
-    // RENAME forget remove_connection
-    pub(crate) fn forget(&self, connection: ConnectionId) {
-        self.leader_queries.forget(connection);
-        self.topic_creation.forget(connection);
+    pub(crate) fn remove_connection(&self, connection: ConnectionId) {
+        self.leader_queries.remove_connection(connection);
+        self.topic_creation.remove_connection(connection);
     }
 }

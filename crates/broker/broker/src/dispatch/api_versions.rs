@@ -10,7 +10,7 @@ use replicas::runtime::context::Context;
 use replicas::runtime::return_address::ReturnAddress;
 use replicas::runtime::shared::Shared;
 
-use super::versions::{advertised, controller_apis};
+use super::versions::{advertised_versions, controller_apis};
 use crate::api::request::Request;
 use crate::cluster::lifecycle::controller_features;
 
@@ -38,8 +38,8 @@ pub(crate) fn api_versions(
 /// is stale (KIP-1242).
 fn is_misrouted(shared: &Shared, body: &ApiVersionsRequest) -> bool {
     body.cluster_id.as_deref().is_some_and(|expected| {
-        let own = shared.cluster_id();
-        own.is_some_and(|own| own != expected) || shared.id.0 != body.node_id
+        let cluster_id = shared.cluster_id();
+        cluster_id.is_some_and(|cluster_id| cluster_id != expected) || shared.id.0 != body.node_id
     })
 }
 
@@ -56,12 +56,14 @@ pub(crate) fn api_versions_unsupported(shared: &Shared, to: ReturnAddress) -> Re
 fn versions_response(shared: &Shared, error: ErrorCode, version: i16) -> ApiVersionsResponse {
     let image = shared.image.load();
     let has_controller = shared.config.zookeeper.is_some();
-    let to_nodes = controller_apis().filter(|_| has_controller);
-    let api_keys = advertised().chain(to_nodes).map(|served| ApiVersion {
-        api_key: served.api.code(),
-        min_version: served.lowest,
-        max_version: served.highest,
-    });
+    let controller_keys = controller_apis().filter(|_| has_controller);
+    let api_keys = advertised_versions()
+        .chain(controller_keys)
+        .map(|served| ApiVersion {
+            api_key: served.api.code(),
+            min_version: served.lowest,
+            max_version: served.highest,
+        });
     // Version 3 clients fail on a minimum level of 0, so such features are omitted for them, as in
     // Kafka.
     let supported_features = controller_features()
@@ -89,5 +91,3 @@ fn versions_response(shared: &Shared, error: ErrorCode, version: i16) -> ApiVers
         ..ApiVersionsResponse::default()
     }
 }
-// RENAME all own cluster_id
-// RENAME all to_nodes controller_keys

@@ -13,8 +13,7 @@ pub(crate) struct ApiVersionRange {
 }
 
 /// Returns the version ranges of all supported APIs.
-// RENAME served supported_versions
-pub(crate) fn served() -> impl Iterator<Item = ApiVersionRange> {
+pub(crate) fn supported_versions() -> impl Iterator<Item = ApiVersionRange> {
     APIS.iter().map(|api| stable_range(api.key))
 }
 
@@ -37,7 +36,7 @@ pub(crate) fn find(key: ApiKey, version: i16) -> Option<&'static Api> {
 /// Explains why [`find`] has no entry for a request.
 pub(crate) fn unsupported_message(api: ApiKey, version: i16) -> String {
     let versions = api.versions();
-    if APIS.iter().any(|known| known.key == api) {
+    if APIS.iter().any(|entry| entry.key == api) {
         let (lowest, highest) = (versions.lowest, versions.highest);
         format!("{api} has no version {version}; versions {lowest} to {highest} are supported")
     } else if api.listeners().contains(&Listener::Broker) {
@@ -68,9 +67,8 @@ pub(crate) fn controller_apis() -> impl Iterator<Item = ApiVersionRange> {
 /// Returns the version ranges for ApiVersions responses. As in Kafka, Produce is advertised from
 /// version 0, because librdkafka infers the supported compression codecs from that range. Requests
 /// with versions 0 to 2 still close the connection.
-// RENAME advertised advertised_versions
-pub(crate) fn advertised() -> impl Iterator<Item = ApiVersionRange> {
-    served().map(|served| match served.api {
+pub(crate) fn advertised_versions() -> impl Iterator<Item = ApiVersionRange> {
+    supported_versions().map(|served| match served.api {
         ApiKey::Produce => ApiVersionRange {
             lowest: 0,
             ..served
@@ -85,7 +83,7 @@ mod tests {
 
     #[test]
     fn unsupported_message_lists_versions_only_for_supported_apis() {
-        for (api, version, says) in [
+        for (api, version, expected) in [
             (
                 ApiKey::GetTelemetrySubscriptions,
                 3,
@@ -100,11 +98,8 @@ mod tests {
             (ApiKey::BrokerHeartbeat, 1, "controllers"),
         ] {
             assert!(find(api, version).is_none());
-            let refusal = unsupported_message(api, version);
-            assert!(refusal.contains(says), "{refusal}");
+            let message = unsupported_message(api, version);
+            assert!(message.contains(expected), "{message}");
         }
     }
 }
-// RENAME all refusal message
-// RENAME all says expected
-// RENAME all known entry

@@ -13,25 +13,22 @@ use crate::coordinator::Unavailable;
 
 /// Extracts the expected variant of a coordinator's result with `extract`, and maps failures to
 /// error codes.
-// RENAME outcome_of extract_outcome
-pub(crate) fn outcome_of<T>(
-    answer: Result<GroupResponse, Unavailable>,
-    pick: impl FnOnce(GroupResponse) -> Option<Result<T, GroupError>>,
+pub(crate) fn extract_outcome<T>(
+    result: Result<GroupResponse, Unavailable>,
+    extract: impl FnOnce(GroupResponse) -> Option<Result<T, GroupError>>,
 ) -> Result<T, ErrorCode> {
-    let answer = answer.map_err(Unavailable::error_code)?;
+    let result = result.map_err(Unavailable::error_code)?;
     // The coordinator always returns the variant that matches the request.
-    let outcome = pick(answer).unwrap_or(Err(GroupError::NotAppended));
+    let outcome = extract(result).unwrap_or(Err(GroupError::NotAppended));
     outcome.map_err(error_map::group_error)
 }
 
 /// Copies bytes out of the request buffer, so that storing them does not keep that buffer alive.
-// RENAME detached copy_bytes
-pub(crate) fn detached(bytes: &Bytes) -> Bytes {
+pub(crate) fn copy_bytes(bytes: &Bytes) -> Bytes {
     Bytes::copy_from_slice(bytes)
 }
 
-// RENAME instance to_instance_id
-pub(crate) fn instance(text: Option<&Text>) -> Option<InstanceId> {
+pub(crate) fn to_instance_id(text: Option<&Text>) -> Option<InstanceId> {
     text.map(|text| InstanceId::new(text))
 }
 
@@ -51,5 +48,3 @@ pub(crate) fn release_buffer(reply: Reply) -> Reply {
         reply => reply,
     }
 }
-// RENAME all answer result
-// RENAME all pick extract

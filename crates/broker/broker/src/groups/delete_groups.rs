@@ -10,10 +10,10 @@ use protocol::messages::delete_groups::{
 use replicas::runtime::context::Context;
 
 use super::GroupCoordinator;
-use super::convert::outcome_of;
+use super::convert::extract_outcome;
 use super::deletion_audit::DeletionAudit;
 use crate::api::access::{Operation, Resource};
-use crate::api::parts::Parts;
+use crate::api::parts::ResponseParts;
 use crate::api::request::Request;
 
 pub(crate) fn delete_groups(
@@ -32,13 +32,13 @@ pub(crate) fn delete_groups(
     if results.is_empty() {
         return request.reply(&DeleteGroupsResponse::default());
     }
-    let results = Parts::new(results);
+    let results = ResponseParts::new(results);
     let mut reply = Reply::Later;
-    for (place, group) in body.groups_names.iter().enumerate() {
+    for (index, group) in body.groups_names.iter().enumerate() {
         let id = (&**group).into();
         let allowed = request.check(Operation::Delete, Resource::group(group));
         if let Err(error) = allowed {
-            let results = results.complete(place, |result| result.error_code = error.code());
+            let results = results.complete(index, |result| result.error_code = error.code());
             if let Some(results) = results {
                 return request.reply(&DeleteGroupsResponse {
                     results,
@@ -59,14 +59,15 @@ pub(crate) fn delete_groups(
                 started.start();
                 groups.delete_group(ticket, &id, step);
             },
-            move |answer| {
-                let outcome = outcome_of(answer, |answer| match answer {
-                    GroupResponse::DeleteGroup(outcome) => Some(outcome),
-                    _ => None,
-                });
+            move |group_response| {
+                let outcome =
+                    extract_outcome(group_response, |group_response| match group_response {
+                        GroupResponse::DeleteGroup(outcome) => Some(outcome),
+                        _ => None,
+                    });
                 let error = outcome.err().unwrap_or(ErrorCode::None);
                 audit.finish(error, [change]);
-                let results = results.complete(place, |result| result.error_code = error.code());
+                let results = results.complete(index, |result| result.error_code = error.code());
                 results.map(|results| DeleteGroupsResponse {
                     results,
                     ..DeleteGroupsResponse::default()
@@ -76,5 +77,3 @@ pub(crate) fn delete_groups(
     }
     reply
 }
-// RENAME all place index
-// RENAME all answer group_response

@@ -34,9 +34,9 @@ pub(crate) fn describe_groups(
                 ..DescribedGroup::default()
             };
         }
-        let described = describe_one(group_coordinator, request.version(), group);
-        let may = body.include_authorized_operations && described.error_code == 0;
-        let authorized_operations = if may {
+        let described = describe_group(group_coordinator, request.version(), group);
+        let includes_operations = body.include_authorized_operations && described.error_code == 0;
+        let authorized_operations = if includes_operations {
             access.operations(Resource::group(group))
         } else {
             described.authorized_operations
@@ -52,16 +52,15 @@ pub(crate) fn describe_groups(
     })
 }
 
-// RENAME describe_one describe_group
-fn describe_one(
+fn describe_group(
     group_coordinator: &GroupCoordinator,
     version: i16,
     group_id: &Text,
 ) -> DescribedGroup {
-    let found =
+    let group =
         match group_coordinator.read(group_id, |groups| groups.describe(&(&**group_id).into())) {
-            Ok(Some(found)) => found,
-            Ok(None) => return not_found(version, group_id),
+            Ok(Some(group)) => group,
+            Ok(None) => return not_found_response(version, group_id),
             Err(error) => {
                 let error_code = error.error_code().code();
                 return DescribedGroup {
@@ -71,7 +70,7 @@ fn describe_one(
                 };
             }
         };
-    let members = found
+    let members = group
         .members
         .into_iter()
         .map(|member| DescribedGroupMember {
@@ -84,16 +83,15 @@ fn describe_one(
         });
     DescribedGroup {
         group_id: group_id.clone(),
-        group_state: Text::from(found.state.name()),
-        protocol_type: Text::from(&*found.protocol_type),
-        protocol_data: Text::from(&*found.protocol),
+        group_state: Text::from(group.state.name()),
+        protocol_type: Text::from(&*group.protocol_type),
+        protocol_data: Text::from(&*group.protocol),
         members: members.collect(),
         ..DescribedGroup::default()
     }
 }
 
-// RENAME not_found not_found_response
-fn not_found(version: i16, group_id: &Text) -> DescribedGroup {
+fn not_found_response(version: i16, group_id: &Text) -> DescribedGroup {
     let described = DescribedGroup {
         group_id: group_id.clone(),
         group_state: Text::from("Dead"),
@@ -108,5 +106,3 @@ fn not_found(version: i16, group_id: &Text) -> DescribedGroup {
         ..described
     }
 }
-// RENAME all may includes_operations
-// RENAME all found group

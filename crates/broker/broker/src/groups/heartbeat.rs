@@ -7,7 +7,7 @@ use protocol::messages::heartbeat::{HeartbeatRequest, HeartbeatResponse};
 use replicas::runtime::context::Context;
 
 use super::GroupCoordinator;
-use super::convert::{instance, outcome_of};
+use super::convert::{extract_outcome, to_instance_id};
 use crate::api::access::{Operation, Resource};
 use crate::api::request::Request;
 use crate::coordinator::Unavailable;
@@ -27,7 +27,7 @@ pub(crate) fn heartbeat(
     let heartbeat = Heartbeat {
         group: (&*body.group_id).into(),
         member: (&*body.member_id).into(),
-        instance: instance(body.group_instance_id.as_ref()),
+        instance: to_instance_id(body.group_instance_id.as_ref()),
         generation: Generation(body.generation_id),
     };
     group_coordinator.submit(
@@ -35,16 +35,15 @@ pub(crate) fn heartbeat(
         request.to,
         &body.group_id,
         |groups, ticket, step| groups.heartbeat(ticket, &heartbeat, step),
-        response,
+        build_response,
     )
 }
 
-// RENAME response build_response
-fn response(answer: Result<GroupResponse, Unavailable>) -> HeartbeatResponse {
-    let error_code = match answer {
+fn build_response(result: Result<GroupResponse, Unavailable>) -> HeartbeatResponse {
+    let error_code = match result {
         // Sessions restart once loading has finished, so no member can expire before then.
         Err(Unavailable::Loading) => ErrorCode::None,
-        answer => outcome_of(answer, |answer| match answer {
+        result => extract_outcome(result, |result| match result {
             GroupResponse::Heartbeat(outcome) => Some(outcome),
             _ => None,
         })
@@ -56,4 +55,3 @@ fn response(answer: Result<GroupResponse, Unavailable>) -> HeartbeatResponse {
         ..HeartbeatResponse::default()
     }
 }
-// RENAME all answer result

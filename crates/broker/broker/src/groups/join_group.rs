@@ -13,7 +13,7 @@ use replicas::runtime::context::Context;
 use replicas::runtime::shared::Shared;
 
 use super::GroupCoordinator;
-use super::convert::{detached, instance, instance_text, release_buffer, shared_str};
+use super::convert::{copy_bytes, instance_text, release_buffer, shared_str, to_instance_id};
 use crate::api::access::{Operation, Resource};
 use crate::api::error_map;
 use crate::api::request::Request;
@@ -37,17 +37,17 @@ pub(crate) fn join_group(
 ) -> Reply {
     let version = request.version();
     if let Err(error) = request.check(Operation::Read, Resource::group(&body.group_id)) {
-        return request.reply(&failed(version, Text::EMPTY, error));
+        return request.reply(&error_response(version, Text::EMPTY, error));
     }
     let protocols = body.protocols.iter().map(|protocol| JoinProtocol {
         name: shared_str(&protocol.name),
-        metadata: detached(&protocol.metadata),
+        metadata: copy_bytes(&protocol.metadata),
     });
     let has_rebalance_timeout = version >= REBALANCE_TIMEOUT_VERSION;
     let join = Join {
         group: (&*body.group_id).into(),
         member: (&*body.member_id).into(),
-        instance: instance(body.group_instance_id.as_ref()),
+        instance: to_instance_id(body.group_instance_id.as_ref()),
         client_id: request
             .client_id
             .as_ref()
@@ -72,29 +72,27 @@ pub(crate) fn join_group(
         request.to,
         &body.group_id,
         |groups, ticket, step| groups.join(ticket, join, step),
-        move |answer| response(version, member, answer),
+        move |result| build_response(version, member, result),
     ))
 }
 
-// RENAME response build_response
-fn response(
+fn build_response(
     version: i16,
-    requested: Text,
-    answer: Result<GroupResponse, Unavailable>,
+    member_id: Text,
+    result: Result<GroupResponse, Unavailable>,
 ) -> JoinGroupResponse {
-    match answer {
+    match result {
         Ok(GroupResponse::Join(Ok(joined))) => joined_response(version, joined),
-        Ok(GroupResponse::Join(Err(refused))) => {
-            let code = error_map::group_error(refused.error);
-            failed(version, Text::from(refused.member.as_str()), code)
+        Ok(GroupResponse::Join(Err(rejection))) => {
+            let code = error_map::group_error(rejection.error);
+            error_response(version, Text::from(rejection.member.as_str()), code)
         }
-        Ok(_) => failed(version, requested, ErrorCode::UnknownServerError),
-        Err(error) => failed(version, requested, error.error_code()),
+        Ok(_) => error_response(version, member_id, ErrorCode::UnknownServerError),
+        Err(error) => error_response(version, member_id, error.error_code()),
     }
 }
 
-// RENAME failed error_response
-fn failed(version: i16, member_id: Text, error: ErrorCode) -> JoinGroupResponse {
+fn error_response(version: i16, member_id: Text, error: ErrorCode) -> JoinGroupResponse {
     JoinGroupResponse {
         error_code: error.code(),
         protocol_name: nullable_name(version, None),
@@ -133,6 +131,3 @@ fn joined_response(version: i16, joined: JoinSuccess) -> JoinGroupResponse {
         ..JoinGroupResponse::default()
     }
 }
-// RENAME all answer result
-// RENAME all refused rejection
-// RENAME all requested member_id

@@ -9,7 +9,7 @@ use protocol::messages::leave_group::{LeaveGroupRequest, LeaveGroupResponse, Mem
 use replicas::runtime::context::Context;
 
 use super::GroupCoordinator;
-use super::convert::{instance, instance_text, outcome_of};
+use super::convert::{extract_outcome, instance_text, to_instance_id};
 use crate::api::access::{Operation, Resource};
 use crate::api::error_map;
 use crate::api::request::Request;
@@ -39,7 +39,7 @@ pub(crate) fn leave_group(
     } else {
         let members = body.members.iter().map(|member| LeavingMember {
             member: (&*member.member_id).into(),
-            instance: instance(member.group_instance_id.as_ref()),
+            instance: to_instance_id(member.group_instance_id.as_ref()),
         });
         members.collect()
     };
@@ -52,13 +52,12 @@ pub(crate) fn leave_group(
         request.to,
         &body.group_id,
         |groups, ticket, step| groups.leave(ticket, &leave, step),
-        move |answer| response(version, answer),
+        move |result| build_response(version, result),
     )
 }
 
-// RENAME response build_response
-fn response(version: i16, answer: Result<GroupResponse, Unavailable>) -> LeaveGroupResponse {
-    let outcome = outcome_of(answer, |answer| match answer {
+fn build_response(version: i16, result: Result<GroupResponse, Unavailable>) -> LeaveGroupResponse {
+    let outcome = extract_outcome(result, |result| match result {
         GroupResponse::Leave(outcome) => Some(outcome),
         _ => None,
     });
@@ -93,4 +92,3 @@ fn response(version: i16, answer: Result<GroupResponse, Unavailable>) -> LeaveGr
         },
     }
 }
-// RENAME all answer result

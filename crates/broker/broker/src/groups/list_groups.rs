@@ -21,32 +21,33 @@ pub(crate) fn list_groups(
     request: &Request<'_>,
     body: ListGroupsRequest,
 ) -> Reply {
-    let passes = |filter: &[Text], value: &str| {
+    let matches_filter = |filter: &[Text], value: &str| {
         filter.is_empty()
             || filter
                 .iter()
-                .any(|wanted| wanted.trim().eq_ignore_ascii_case(value))
+                .any(|matching| matching.trim().eq_ignore_ascii_case(value))
     };
     let image = shared.image.load();
     let access = request.access(&image);
-    let sees_all = access.may(Operation::Describe, Resource::CLUSTER);
-    let sees = |group: &str| sees_all || access.may(Operation::Describe, Resource::group(group));
+    let may_describe_all = access.may(Operation::Describe, Resource::CLUSTER);
+    let may_describe =
+        |group: &str| may_describe_all || access.may(Operation::Describe, Resource::group(group));
     let mut listed = Vec::new();
-    let seen = group_coordinator.read_all(|groups| {
+    let result = group_coordinator.read_all(|groups| {
         let groups = groups.list();
-        let wanted = groups.filter(|group| {
-            passes(&body.states_filter, group.state.name())
-                && passes(&body.types_filter, CLASSIC)
-                && sees(group.group.as_str())
+        let matching = groups.filter(|group| {
+            matches_filter(&body.states_filter, group.state.name())
+                && matches_filter(&body.types_filter, CLASSIC)
+                && may_describe(group.group.as_str())
         });
-        listed.extend(wanted.map(|group| ListedGroup {
+        listed.extend(matching.map(|group| ListedGroup {
             group_id: Text::from(group.group.as_str()),
             protocol_type: Text::from(&*group.protocol_type),
             group_state: Text::from(group.state.name()),
             group_type: Text::from(CLASSIC),
         }));
     });
-    let response = match seen {
+    let response = match result {
         Ok(()) => ListGroupsResponse {
             groups: listed,
             ..ListGroupsResponse::default()
@@ -58,8 +59,3 @@ pub(crate) fn list_groups(
     };
     request.reply(&response)
 }
-// RENAME all passes matches_filter
-// RENAME all wanted matching
-// RENAME all sees_all may_describe_all
-// RENAME all sees may_describe
-// RENAME all seen result

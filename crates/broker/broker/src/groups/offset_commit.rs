@@ -16,7 +16,7 @@ use replicas::waiting::Slot;
 use types::{LeaderEpoch, Offset, PartitionIndex};
 
 use super::GroupCoordinator;
-use super::convert::{instance, outcome_of};
+use super::convert::{extract_outcome, to_instance_id};
 use crate::api::access::{Operation, Resource, Topics};
 use crate::api::error_map;
 use crate::api::request::Request;
@@ -28,12 +28,6 @@ const NOT_FOUND_VERSION: i16 = 9;
 /// First version that identifies topics by ID.
 const TOPIC_ID_VERSION: i16 = 10;
 
-// RENAME local place entry
-// RENAME local asked slots
-// RENAME local known resolved
-// RENAME local at topic_index
-// RENAME local partition_at partition_index
-// RENAME local found checked
 pub(crate) fn offset_commit(
     shared: &Shared,
     group_coordinator: &GroupCoordinator,
@@ -44,34 +38,34 @@ pub(crate) fn offset_commit(
     let version = request.version();
     let mut response = response_template(&body);
     if let Err(error) = request.check(Operation::Read, Resource::group(&body.group_id)) {
-        for place in response.topics.iter_mut().flat_map(|it| &mut it.partitions) {
-            place.error_code = error.code();
+        for entry in response.topics.iter_mut().flat_map(|it| &mut it.partitions) {
+            entry.error_code = error.code();
         }
         return request.reply(&response);
     }
     let mut offsets = Vec::new();
     // The position in the response of each entry in `offsets`.
-    let mut asked = Vec::new();
+    let mut slots = Vec::new();
     let image = shared.image.load();
-    for (at, topic) in body.topics.iter().enumerate() {
-        let known = find_topic(request.topics(&image), version, topic);
-        for (partition_at, partition) in topic.partitions.iter().enumerate() {
+    for (topic_index, topic) in body.topics.iter().enumerate() {
+        let resolved = find_topic(request.topics(&image), version, topic);
+        for (partition_index, partition) in topic.partitions.iter().enumerate() {
             let index = PartitionIndex(partition.partition_index);
             let slot = Slot {
-                topic: at,
-                partition: partition_at,
+                topic: topic_index,
+                partition: partition_index,
             };
-            let found = known.and_then(|known| {
-                let exists = known.partition(index).is_some();
+            let checked = resolved.and_then(|resolved| {
+                let exists = resolved.partition(index).is_some();
                 exists
-                    .then_some(known)
+                    .then_some(resolved)
                     .ok_or(ErrorCode::UnknownTopicOrPartition)
             });
-            match found {
-                Ok(known) => {
-                    asked.push(slot);
+            match checked {
+                Ok(resolved) => {
+                    slots.push(slot);
                     offsets.push(offset_to_commit(
-                        known,
+                        resolved,
                         index,
                         partition.committed_offset,
                         partition.committed_leader_epoch,
@@ -88,7 +82,7 @@ pub(crate) fn offset_commit(
     let commit = Commit {
         group: (&*body.group_id).into(),
         member: (&*body.member_id).into(),
-        instance: instance(body.group_instance_id.as_ref()),
+        instance: to_instance_id(body.group_instance_id.as_ref()),
         generation: Generation(body.generation_id_or_member_epoch),
         retention_ms: (body.retention_time_ms >= 0).then_some(body.retention_time_ms),
         offsets,
@@ -98,7 +92,7 @@ pub(crate) fn offset_commit(
         request.to,
         &body.group_id,
         |groups, ticket, step| groups.commit(ticket, commit, step),
-        move |answer| complete_response(version, response, &asked, answer),
+        move |result| complete_response(version, response, &slots, result),
     )
 }
 
@@ -121,17 +115,16 @@ pub(crate) fn offset_to_commit(
 }
 
 /// Looks up and authorizes a topic by name or ID, depending on the version.
-// RENAME local known topic_result
 fn find_topic<'a>(
     topics: Topics<'a>,
     version: i16,
     requested: &OffsetCommitRequestTopic,
 ) -> Result<&'a Topic, ErrorCode> {
-    let known = match version {
+    let topic_result = match version {
         TOPIC_ID_VERSION.. => topics.by_id(requested.topic_id, Operation::Read),
         _ => topics.by_name(&requested.name, Operation::Read),
     };
-    known.map(|topic| &**topic)
+    topic_result.map(|topic| &**topic)
 }
 
 /// Builds a response with an entry for every requested partition.
@@ -155,23 +148,20 @@ fn response_template(body: &OffsetCommitRequest) -> OffsetCommitResponse {
     }
 }
 
-// RENAME local place entry
 fn set_error(response: &mut OffsetCommitResponse, slot: Slot, error: ErrorCode) {
     let topic = response.topics.get_mut(slot.topic);
-    if let Some(place) = topic.and_then(|topic| topic.partitions.get_mut(slot.partition)) {
-        place.error_code = error.code();
+    if let Some(entry) = topic.and_then(|topic| topic.partitions.get_mut(slot.partition)) {
+        entry.error_code = error.code();
     }
 }
 
-// RENAME local place slot
-// RENAME local requested slots
 fn complete_response(
     version: i16,
     mut response: OffsetCommitResponse,
-    requested: &[Slot],
-    answer: Result<GroupResponse, Unavailable>,
+    slots: &[Slot],
+    result: Result<GroupResponse, Unavailable>,
 ) -> OffsetCommitResponse {
-    let outcome = outcome_of(answer, |answer| match answer {
+    let outcome = extract_outcome(result, |result| match result {
         GroupResponse::Commit(outcome) => Some(outcome),
         _ => None,
     });
@@ -182,23 +172,22 @@ fn complete_response(
     };
     match outcome {
         Ok(outcomes) => {
-            for (place, outcome) in requested.iter().zip(&outcomes) {
-                set_error(&mut response, *place, code(outcome));
+            for (slot, outcome) in slots.iter().zip(&outcomes) {
+                set_error(&mut response, *slot, code(outcome));
             }
         }
         Err(error) => {
-            let is_old = error == ErrorCode::GroupIdNotFound && version < NOT_FOUND_VERSION;
-            let error = if is_old {
+            let is_legacy_client =
+                error == ErrorCode::GroupIdNotFound && version < NOT_FOUND_VERSION;
+            let error = if is_legacy_client {
                 ErrorCode::IllegalGeneration
             } else {
                 error
             };
-            for place in requested {
-                set_error(&mut response, *place, error);
+            for slot in slots {
+                set_error(&mut response, *slot, error);
             }
         }
     }
     response
 }
-// RENAME all answer result
-// RENAME all is_old is_legacy_client

@@ -17,7 +17,7 @@ use replicas::runtime::shared::Shared;
 use types::{PartitionIndex, TopicName};
 
 use super::GroupCoordinator;
-use super::convert::outcome_of;
+use super::convert::extract_outcome;
 use super::deletion_audit::DeletionAudit;
 use crate::api::access::{Operation, Resource};
 use crate::api::error_map;
@@ -37,17 +37,17 @@ pub(crate) fn offset_delete(
         });
     }
     let image = shared.image.load();
-    let mut refused = Vec::new();
+    let mut rejected = Vec::new();
     let mut deleted: Vec<(TopicName, Vec<PartitionIndex>)> = Vec::new();
     for topic in &body.topics {
         let topics = request.topics(&image);
-        let known = topics.by_name(&topic.name, Operation::Read);
-        let mut wanted = Vec::new();
+        let resolved = topics.by_name(&topic.name, Operation::Read);
+        let mut to_delete = Vec::new();
         let mut unknown = Vec::new();
         for partition in &topic.partitions {
             let index = PartitionIndex(partition.partition_index);
-            match known.map(|known| known.partition(index)) {
-                Ok(Some(_)) => wanted.push(index),
+            match resolved.map(|resolved| resolved.partition(index)) {
+                Ok(Some(_)) => to_delete.push(index),
                 Ok(None) => {
                     unknown.push(partition_result(index, ErrorCode::UnknownTopicOrPartition))
                 }
@@ -55,13 +55,13 @@ pub(crate) fn offset_delete(
             }
         }
         if !unknown.is_empty() {
-            refused.push(OffsetDeleteResponseTopic {
+            rejected.push(OffsetDeleteResponseTopic {
                 name: topic.name.detached(),
                 partitions: unknown,
             });
         }
-        if let Some(known) = known.ok().filter(|_| !wanted.is_empty()) {
-            deleted.push((known.name.clone(), wanted));
+        if let Some(resolved) = resolved.ok().filter(|_| !to_delete.is_empty()) {
+            deleted.push((resolved.name.clone(), to_delete));
         }
     }
     let delete = DeleteOffsets {
@@ -78,13 +78,13 @@ pub(crate) fn offset_delete(
             started.start();
             groups.delete_offsets(ticket, &delete, step);
         },
-        move |answer| {
-            let outcome = outcome_of(answer, |answer| match answer {
+        move |result| {
+            let outcome = extract_outcome(result, |result| match result {
                 GroupResponse::DeleteOffsets(outcome) => Some(outcome),
                 _ => None,
             });
             audit_deletion(&audit, &requested, &outcome);
-            response(refused, outcome)
+            build_response(rejected, outcome)
         },
     )
 }
@@ -123,8 +123,7 @@ fn partition_result(partition: PartitionIndex, error: ErrorCode) -> OffsetDelete
     }
 }
 
-// RENAME response build_response
-fn response(
+fn build_response(
     rejected: Vec<OffsetDeleteResponseTopic>,
     outcome: Result<Vec<PartitionOutcome>, ErrorCode>,
 ) -> OffsetDeleteResponse {
@@ -161,7 +160,3 @@ fn response(
         ..OffsetDeleteResponse::default()
     }
 }
-// RENAME all answer result
-// RENAME all refused rejected
-// RENAME all known resolved
-// RENAME all wanted to_delete

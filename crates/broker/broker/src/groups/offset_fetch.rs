@@ -18,9 +18,9 @@ use replicas::runtime::shared::Shared;
 use types::{PartitionIndex, TopicId, TopicName, Uuid};
 
 use super::GroupCoordinator;
-use super::convert::outcome_of;
+use super::convert::extract_outcome;
 use crate::api::access::{Access, Operation, Resource, authorizer, topic_without_acl_check};
-use crate::api::parts::Parts;
+use crate::api::parts::ResponseParts;
 use crate::api::request::Request;
 
 /// First version with a group-level error code.
@@ -47,12 +47,12 @@ pub(crate) fn offset_fetch(
     if groups.is_empty() {
         return request.reply(&OffsetFetchResponse::default());
     }
-    let parts = Parts::new(vec![OffsetFetchResponseGroup::default(); groups.len()]);
+    let parts = ResponseParts::new(vec![OffsetFetchResponseGroup::default(); groups.len()]);
     let mut reply = Reply::Later;
-    for (place, asked) in groups.iter().enumerate() {
+    for (index, group_request) in groups.iter().enumerate() {
         let parts = Arc::clone(&parts);
         let complete = move |group| {
-            let groups = parts.complete(place, |part| *part = group)?;
+            let groups = parts.complete(index, |part| *part = group)?;
             Some(build_response(version, groups))
         };
         reply = fetch_group(
@@ -60,7 +60,7 @@ pub(crate) fn offset_fetch(
             group_coordinator,
             cx,
             request,
-            asked,
+            group_request,
             require_stable,
             complete,
         );
@@ -74,52 +74,52 @@ fn fetch_group(
     group_coordinator: &GroupCoordinator,
     cx: &mut Context<'_>,
     request: &Request<'_>,
-    asked: &OffsetFetchRequestGroup,
+    group_request: &OffsetFetchRequestGroup,
     require_stable: bool,
     complete: impl FnOnce(OffsetFetchResponseGroup) -> Option<OffsetFetchResponse> + Send + 'static,
 ) -> Reply {
     let version = request.version();
-    let group_id = asked.group_id.detached();
+    let group_id = group_request.group_id.detached();
     let requested: Vec<OffsetFetchRequestTopics> = if version < TOP_LEVEL_ERROR_VERSION {
-        asked.topics.clone().unwrap_or_default()
+        group_request.topics.clone().unwrap_or_default()
     } else {
         Vec::new()
     };
-    let group = Resource::group(&asked.group_id);
+    let group = Resource::group(&group_request.group_id);
     if let Err(error) = request.check(Operation::Describe, group) {
         let group = failed_group(group_id, &requested, error);
         return complete(group).map_or(Reply::Later, |response| request.reply(&response));
     }
     let image = shared.image.load_full();
     let access = request.access(&image);
-    let mut refused = Vec::new();
-    let topics = asked.topics.as_ref().map(|topics| {
-        let known = topics.iter().filter_map(|topic| {
-            let found = topic_to_fetch(access, version, topic);
-            let found = found.map_err(|error| refused.push(rejected_topic(topic, error)));
-            found.ok()
+    let mut rejected = Vec::new();
+    let topics = group_request.topics.as_ref().map(|topics| {
+        let resolved = topics.iter().filter_map(|topic| {
+            let lookup = topic_to_fetch(access, version, topic);
+            let lookup = lookup.map_err(|error| rejected.push(rejected_topic(topic, error)));
+            lookup.ok()
         });
-        known.collect()
+        resolved.collect()
     });
-    let asks_for_all = asked.topics.is_none();
+    let fetches_all = group_request.topics.is_none();
     let (requester, config) = (request.requester.clone(), shared.config.clone());
     let fetch = FetchOffsets {
-        group: (&*asked.group_id).into(),
+        group: (&*group_request.group_id).into(),
         topics,
         require_stable,
     };
-    let respond = move |answer| {
-        let outcome = outcome_of(answer, |answer| match answer {
+    let respond = move |result| {
+        let outcome = extract_outcome(result, |result| match result {
             GroupResponse::Fetch(outcome) => Some(outcome),
             _ => None,
         });
         let group = match outcome {
             Ok(mut fetched) => {
-                if asks_for_all {
+                if fetches_all {
                     let access = Access::new(authorizer(&config), &requester, &image);
                     fetched.retain(|it| may_describe(access, &it.topic));
                 }
-                group_response(&image, version, group_id, fetched, refused)
+                group_response(&image, version, group_id, fetched, rejected)
             }
             Err(error) => failed_group(group_id, &requested, error),
         };
@@ -128,7 +128,7 @@ fn fetch_group(
     group_coordinator.submit_part(
         cx,
         request.to,
-        &asked.group_id,
+        &group_request.group_id,
         |groups, ticket, step| groups.fetch_offsets(ticket, fetch, step),
         respond,
     )
@@ -163,10 +163,10 @@ fn topic_to_fetch(
     requested: &OffsetFetchRequestTopics,
 ) -> Result<TopicToFetch, ErrorCode> {
     let (topic, topic_id): (TopicName, TopicId) = if version >= TOPIC_ID_VERSION {
-        let known = access
+        let resolved = access
             .topics()
             .by_id(requested.topic_id, Operation::Describe)?;
-        (known.name.clone(), known.id)
+        (resolved.name.clone(), resolved.id)
     } else {
         access.check(Operation::Describe, Resource::topic(&requested.name))?;
         // Existence is not checked, because a group may still have offsets for a deleted topic.
@@ -223,8 +223,8 @@ fn group_response(
 ) -> OffsetFetchResponseGroup {
     let mut topics = rejected;
     for FetchedTopic { topic, partitions } in fetched {
-        let known = topic_without_acl_check(image, topic.as_str());
-        let topic_id = known.map(|topic| topic.id).unwrap_or_default();
+        let resolved = topic_without_acl_check(image, topic.as_str());
+        let topic_id = resolved.map(|topic| topic.id).unwrap_or_default();
         if version >= TOPIC_ID_VERSION && topic_id.is_zero() {
             // A deleted topic has no ID, so this version cannot identify it.
             continue;
@@ -322,10 +322,3 @@ fn to_unbatched_partition(
         error_code: partition.error_code,
     }
 }
-// RENAME all answer result
-// RENAME all place index
-// RENAME all refused rejected
-// RENAME all asks_for_all fetches_all
-// RENAME all known resolved
-// RENAME all found lookup
-// RENAME all asked group_request

@@ -109,8 +109,8 @@ fn encode_offset(offset: &CommittedOffset) -> Result<Bytes, EncodeError> {
         commit_timestamp: offset.commit_timestamp.0,
         ..OffsetCommitValue::default()
     };
-    if let Some(until) = offset.expire_timestamp {
-        value.expire_timestamp = until.0;
+    if let Some(expiry) = offset.expire_timestamp {
+        value.expire_timestamp = expiry.0;
     } else {
         value.leader_epoch = offset.leader_epoch.0;
         value.topic_id = offset.topic_id;
@@ -287,4 +287,3 @@ mod tests {
         );
     }
 }
-// RENAME all until expiry

@@ -8,7 +8,7 @@ use protocol::messages::sync_group::{SyncGroupRequest, SyncGroupResponse};
 use replicas::runtime::context::Context;
 
 use super::GroupCoordinator;
-use super::convert::{detached, instance, outcome_of, release_buffer, shared_str};
+use super::convert::{copy_bytes, extract_outcome, release_buffer, shared_str, to_instance_id};
 use crate::api::access::{Operation, Resource};
 use crate::api::request::Request;
 use crate::coordinator::Unavailable;
@@ -22,20 +22,20 @@ pub(crate) fn sync_group(
     request: &Request<'_>,
     body: SyncGroupRequest,
 ) -> Reply {
-    let says_protocol = body.protocol_type.is_some() && body.protocol_name.is_some();
-    if request.version() >= PROTOCOL_VERSION && !says_protocol {
-        return request.reply(&failed(ErrorCode::InconsistentGroupProtocol));
+    let has_protocol = body.protocol_type.is_some() && body.protocol_name.is_some();
+    if request.version() >= PROTOCOL_VERSION && !has_protocol {
+        return request.reply(&error_response(ErrorCode::InconsistentGroupProtocol));
     }
     if let Err(error) = request.check(Operation::Read, Resource::group(&body.group_id)) {
-        return request.reply(&failed(error));
+        return request.reply(&error_response(error));
     }
     let assignments = body.assignments.iter();
     let assignments =
-        assignments.map(|given| ((&*given.member_id).into(), detached(&given.assignment)));
+        assignments.map(|entry| ((&*entry.member_id).into(), copy_bytes(&entry.assignment)));
     let sync = Sync {
         group: (&*body.group_id).into(),
         member: (&*body.member_id).into(),
-        instance: instance(body.group_instance_id.as_ref()),
+        instance: to_instance_id(body.group_instance_id.as_ref()),
         generation: Generation(body.generation_id),
         protocol_type: body.protocol_type.as_ref().map(shared_str),
         protocol: body.protocol_name.as_ref().map(shared_str),
@@ -46,13 +46,12 @@ pub(crate) fn sync_group(
         request.to,
         &body.group_id,
         |groups, ticket, step| groups.sync(ticket, sync, step),
-        response,
+        build_response,
     ))
 }
 
-// RENAME response build_response
-fn response(answer: Result<GroupResponse, Unavailable>) -> SyncGroupResponse {
-    let outcome = outcome_of(answer, |answer| match answer {
+fn build_response(result: Result<GroupResponse, Unavailable>) -> SyncGroupResponse {
+    let outcome = extract_outcome(result, |result| match result {
         GroupResponse::Sync(outcome) => Some(outcome),
         _ => None,
     });
@@ -63,17 +62,13 @@ fn response(answer: Result<GroupResponse, Unavailable>) -> SyncGroupResponse {
             assignment: synced.assignment,
             ..SyncGroupResponse::default()
         },
-        Err(error) => failed(error),
+        Err(error) => error_response(error),
     }
 }
 
-// RENAME failed error_response
-fn failed(error: ErrorCode) -> SyncGroupResponse {
+fn error_response(error: ErrorCode) -> SyncGroupResponse {
     SyncGroupResponse {
         error_code: error.code(),
         ..SyncGroupResponse::default()
     }
 }
-// RENAME all answer result
-// RENAME all says_protocol has_protocol
-// RENAME all given entry

@@ -43,25 +43,25 @@ pub(crate) fn delete_records(
         response_template(&body),
     ));
     let mut changes = Vec::new();
-    for (topic_at, topic) in body.topics.iter().enumerate() {
-        for (partition_at, asked) in topic.partitions.iter().enumerate() {
-            let index = PartitionIndex(asked.partition_index);
+    for (topic_index, topic) in body.topics.iter().enumerate() {
+        for (partition_index, requested) in topic.partitions.iter().enumerate() {
+            let index = PartitionIndex(requested.partition_index);
             let topics = request.topics(&image);
-            let known = topics.with_partition(&topic.name, index, Operation::Delete);
+            let resolved = topics.with_partition(&topic.name, index, Operation::Delete);
             let slot = Slot {
-                topic: topic_at,
-                partition: partition_at,
+                topic: topic_index,
+                partition: partition_index,
             };
-            let result = match known {
+            let result = match resolved {
                 Err(error) => Err(error),
                 Ok(_) if WRITTEN_BY_BROKERS.contains(&&*topic.name) => {
                     Err(ErrorCode::InvalidTopicException)
                 }
-                Ok(known) => delete_from_partition(
+                Ok(resolved) => delete_from_partition(
                     replicas,
                     cx,
-                    known.id,
-                    asked,
+                    resolved.id,
+                    requested,
                     &pending,
                     slot,
                     &mut changes,
@@ -72,7 +72,7 @@ pub(crate) fn delete_records(
                 Err(error) => (PartitionResult::complete(Offset::NONE), error),
             };
             let result = DeleteRecordsPartitionResult {
-                partition_index: asked.partition_index,
+                partition_index: requested.partition_index,
                 low_watermark: deleted.response.0,
                 error_code: error.code(),
             };
@@ -84,9 +84,9 @@ pub(crate) fn delete_records(
         Some(response) => request.reply(&response),
         None => {
             let timeout = Duration::from_millis(u64::try_from(body.timeout_ms).unwrap_or(0));
-            let due = TimerEvent::Delete(Arc::downgrade(&pending));
+            let event = TimerEvent::Delete(Arc::downgrade(&pending));
             let at = cx.now.instant + timeout;
-            shared.deadlines.schedule(at, due, cx.out);
+            shared.deadlines.schedule(at, event, cx.out);
             Reply::Later
         }
     }
@@ -118,20 +118,20 @@ fn delete_from_partition(
         let old_start = hosted.replica.offsets().log_start;
         let deleted = delete_below(hosted, cx.now, requested.offset);
         let started = deleted.map(|below| {
-            let (terms, epoch) = (AckCondition::Deleted, hosted.replica.leader_epoch());
-            let outcome = hosted.complete_or_wait(terms, below, epoch, || {
+            let (condition, epoch) = (AckCondition::Deleted, hosted.replica.leader_epoch());
+            let outcome = hosted.complete_or_wait(condition, below, epoch, || {
                 // This must happen under the partition lock. Once that is released, a follower
                 // fetch may complete the wait.
                 pending.open(slot);
                 Waiter::Delete(pending.clone(), slot)
             });
-            let waits = outcome == AckOutcome::Waiting;
-            (old_start, hosted.replica.offsets().log_start, waits)
+            let is_waiting = outcome == AckOutcome::Waiting;
+            (old_start, hosted.replica.offsets().log_start, is_waiting)
         });
         (started, ReplicaEffects::default())
     });
-    let (old_start, log_start, waits) =
-        started.map_err(|failure| error_map::read_failure(&failure))?;
+    let (old_start, log_start, is_waiting) =
+        started.map_err(|failure| error_map::read_error(&failure))?;
     if log_start > old_start {
         let change = Change::of(
             "delete_records",
@@ -145,22 +145,21 @@ fn delete_from_partition(
     }
     Ok(PartitionResult {
         response: log_start,
-        is_waiting: waits,
+        is_waiting,
     })
 }
 
 /// Records the outcome for one partition, and sends the response if it was the last.
-// RENAME settle complete_partition
-pub(crate) fn settle(
+pub(crate) fn complete_partition(
     pending: &PendingDelete,
     slot: Slot,
     partition: &HostedPartition,
     outcome: AckOutcome,
     out: &mut Vec<Output>,
 ) {
-    let (error, _) = error_map::ack_outcome(&partition.name, outcome);
-    let answer = pending.complete(slot, |result| mark_failed(result, error));
-    if let Some(response) = answer {
+    let (error, _) = error_map::ack_error(&partition.name, outcome);
+    let completed = pending.complete(slot, |result| mark_failed(result, error));
+    if let Some(response) = completed {
         pending.to.send(&response, out);
     }
 }
@@ -171,8 +170,8 @@ pub(crate) fn expire(pending: &Weak<PendingDelete>, out: &mut Vec<Output>) {
     let Some(pending) = pending.upgrade() else {
         return;
     };
-    let answer = pending.expire(|result| mark_failed(result, ErrorCode::RequestTimedOut));
-    if let Some(response) = answer {
+    let completed = pending.expire(|result| mark_failed(result, ErrorCode::RequestTimedOut));
+    if let Some(response) = completed {
         pending.to.send(&response, out);
     }
 }
@@ -216,15 +215,7 @@ fn delete_below(hosted: &mut PartitionState, now: Now, offset: i64) -> Result<Of
             .log
             .advance_log_start(below, now)
             .map_err(ReadFailure::Log)?;
-        hosted.replica.on_log_start(below);
+        hosted.replica.advance_log_start(below);
     }
     Ok(below)
 }
-// RENAME all answer completed
-// RENAME all topic_at topic_index
-// RENAME all partition_at partition_index
-// RENAME all asked requested
-// RENAME all known resolved
-// RENAME all due event
-// RENAME all terms condition
-// RENAME all waits is_waiting

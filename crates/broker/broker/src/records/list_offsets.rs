@@ -37,7 +37,7 @@ const EARLIEST_PENDING_UPLOAD: i64 = -6;
 /// Returns whether `version` supports `timestamp`. Each special negative value is valid only from
 /// the version that introduced it.
 fn is_timestamp_supported(version: i16, timestamp: i64) -> bool {
-    let since = match timestamp {
+    let min_version = match timestamp {
         MAX_TIMESTAMP => 7,
         EARLIEST_LOCAL => 8,
         LATEST_TIERED => 9,
@@ -45,7 +45,7 @@ fn is_timestamp_supported(version: i16, timestamp: i64) -> bool {
         ..EARLIEST_PENDING_UPLOAD => return false,
         _ => 0,
     };
-    version >= since
+    version >= min_version
 }
 
 /// Which records and replicas a request may read.
@@ -66,17 +66,16 @@ enum LookupError {
 /// Returns the partitions that occur more than once in the request, which makes their timestamps
 /// ambiguous.
 fn duplicate_partitions(body: &ListOffsetsRequest) -> BTreeSet<(&str, i32)> {
-    let mut once = BTreeSet::new();
+    let mut seen = BTreeSet::new();
     let all = body.topics.iter().flat_map(|topic| {
         let partitions = topic.partitions.iter();
-        partitions.map(|asked| (&*topic.name, asked.partition_index))
+        partitions.map(|requested| (&*topic.name, requested.partition_index))
     });
-    all.filter(|named| !once.insert(*named)).collect()
+    all.filter(|partition| !seen.insert(*partition)).collect()
 }
 
 /// Builds a partition response without an offset.
-// RENAME failed error_response
-fn failed(partition: i32, error: ErrorCode) -> ListOffsetsPartitionResponse {
+fn error_response(partition: i32, error: ErrorCode) -> ListOffsetsPartitionResponse {
     ListOffsetsPartitionResponse {
         partition_index: partition,
         error_code: error.code(),
@@ -114,9 +113,9 @@ pub(crate) fn list_offsets(
     };
     let repeated = duplicate_partitions(&body);
     let topics = body.topics.iter().map(|topic| {
-        let partitions = topic.partitions.iter().map(|asked| {
-            if repeated.contains(&(&*topic.name, asked.partition_index)) {
-                return failed(asked.partition_index, ErrorCode::InvalidRequest);
+        let partitions = topic.partitions.iter().map(|requested| {
+            if repeated.contains(&(&*topic.name, requested.partition_index)) {
+                return error_response(requested.partition_index, ErrorCode::InvalidRequest);
             }
             let visibility = Visibility {
                 isolation,
@@ -127,7 +126,7 @@ pub(crate) fn list_offsets(
                 visible,
                 request.version(),
                 &topic.name,
-                asked,
+                requested,
                 visibility,
             )
         });
@@ -152,17 +151,17 @@ fn list_offset(
     visibility: Visibility,
 ) -> ListOffsetsPartitionResponse {
     let index = PartitionIndex(requested.partition_index);
-    let failed = |error: ErrorCode| failed(requested.partition_index, error);
-    let answer = failed(ErrorCode::None);
+    let failed = |error: ErrorCode| error_response(requested.partition_index, error);
+    let empty_response = failed(ErrorCode::None);
     if !is_timestamp_supported(version, requested.timestamp) {
         return failed(ErrorCode::UnsupportedVersion);
     }
-    let known = match topics.with_partition(topic, index, Operation::Describe) {
-        Ok(known) => known,
+    let resolved = match topics.with_partition(topic, index, Operation::Describe) {
+        Ok(resolved) => resolved,
         Err(error) => return failed(error),
     };
-    let Some(hosted) = replicas.partitions.get(known.id, index) else {
-        return failed(replicas.not_hosted_error(known.id, index));
+    let Some(hosted) = replicas.partitions.get(resolved.id, index) else {
+        return failed(replicas.not_hosted_error(resolved.id, index));
     };
     let epoch = if version >= 4 {
         LeaderEpoch(requested.current_leader_epoch)
@@ -180,10 +179,10 @@ fn list_offset(
             } else {
                 LeaderEpoch::NONE.0
             },
-            ..answer
+            ..empty_response
         },
-        Ok(None) => answer,
-        Err(LookupError::Read(failure)) => failed(error_map::read_failure(&failure)),
+        Ok(None) => empty_response,
+        Err(LookupError::Read(failure)) => failed(error_map::read_error(&failure)),
         Err(LookupError::NotAvailable) if version >= 5 => failed(ErrorCode::OffsetNotAvailable),
         Err(LookupError::NotAvailable) => failed(ErrorCode::LeaderNotAvailable),
         Err(LookupError::Unsupported) => failed(ErrorCode::UnsupportedVersion),
@@ -218,7 +217,7 @@ fn find_offset(
         }
         LATEST_TIERED => Ok(None),
         LATEST => {
-            if isolation != Isolation::Replica && !hosted.replica.may_report_end() {
+            if isolation != Isolation::Replica && !hosted.replica.may_report_latest_offset() {
                 return Err(LookupError::NotAvailable);
             }
             Ok(Some(at(end, hosted.replica.leader_epoch())))
@@ -247,7 +246,7 @@ fn filter_visible(
     isolation: Isolation,
 ) -> Result<Option<TimestampAndOffset>, LookupError> {
     let hidden = found.is_some_and(|found| found.offset >= end);
-    if hidden && isolation != Isolation::Replica && !hosted.replica.may_report_end() {
+    if hidden && isolation != Isolation::Replica && !hosted.replica.may_report_latest_offset() {
         return Err(LookupError::NotAvailable);
     }
     Ok(found.filter(|_| !hidden))
@@ -259,14 +258,20 @@ mod tests {
 
     #[test]
     fn special_timestamp_requires_version_that_introduced_it() {
-        for (timestamp, since) in [
+        for (timestamp, min_version) in [
             (MAX_TIMESTAMP, 7),
             (EARLIEST_LOCAL, 8),
             (LATEST_TIERED, 9),
             (EARLIEST_PENDING_UPLOAD, 11),
         ] {
-            assert!(!is_timestamp_supported(since - 1, timestamp), "{timestamp}");
-            assert!(is_timestamp_supported(since, timestamp), "{timestamp}");
+            assert!(
+                !is_timestamp_supported(min_version - 1, timestamp),
+                "{timestamp}"
+            );
+            assert!(
+                is_timestamp_supported(min_version, timestamp),
+                "{timestamp}"
+            );
         }
         assert!(!is_timestamp_supported(11, EARLIEST_PENDING_UPLOAD - 1));
         assert!(
@@ -276,9 +281,3 @@ mod tests {
         );
     }
 }
-// RENAME all once seen
-// RENAME all asked requested
-// RENAME all named partition
-// RENAME all since min_version
-// RENAME all known resolved
-// RENAME all answer empty_response

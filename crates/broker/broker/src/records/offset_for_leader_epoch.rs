@@ -26,22 +26,22 @@ pub(crate) fn offset_for_leader_epoch(
 ) -> Reply {
     let image = shared.image.load();
     let access = request.access(&image);
-    let asks_as_broker = access.may(Operation::ClusterAction, Resource::CLUSTER);
+    let is_broker = access.may(Operation::ClusterAction, Resource::CLUSTER);
     let topics = body.topics.iter().map(|topic| {
-        let partitions = topic.partitions.iter().map(|asked| {
-            let index = PartitionIndex(asked.partition);
-            let known = match asks_as_broker {
+        let partitions = topic.partitions.iter().map(|requested| {
+            let index = PartitionIndex(requested.partition);
+            let resolved = match is_broker {
                 true => topic_without_acl_check(&image, &topic.topic)
-                    .filter(|known| known.partition(index).is_some())
+                    .filter(|resolved| resolved.partition(index).is_some())
                     .ok_or(ErrorCode::UnknownTopicOrPartition),
                 false => {
                     let topics = access.topics();
                     topics.with_partition(&topic.topic, index, Operation::Describe)
                 }
             };
-            match known {
-                Ok(known) => end_of_epoch(replicas, known.id, asked),
-                Err(error) => undefined_end_offset(asked, error),
+            match resolved {
+                Ok(resolved) => end_of_epoch(replicas, resolved.id, requested),
+                Err(error) => undefined_end_offset(requested, error),
             }
         });
         OffsetForLeaderTopicResult {
@@ -67,16 +67,16 @@ fn end_of_epoch(
     };
     let mut hosted = hosted.lock();
     if let Err(failure) = hosted.check_epoch(LeaderEpoch(requested.current_leader_epoch)) {
-        return undefined_end_offset(requested, error_map::read_failure(&failure));
+        return undefined_end_offset(requested, error_map::read_error(&failure));
     }
     if !matches!(hosted.replica.role(), Role::Leader(_)) {
         return undefined_end_offset(requested, ErrorCode::NotLeaderOrFollower);
     }
     match hosted.log.end_of_epoch(LeaderEpoch(requested.leader_epoch)) {
-        Ok(Some(found)) => EpochEndOffset {
+        Ok(Some(epoch_end)) => EpochEndOffset {
             partition: requested.partition,
-            leader_epoch: found.epoch.0,
-            end_offset: found.end_offset.0,
+            leader_epoch: epoch_end.epoch.0,
+            end_offset: epoch_end.end_offset.0,
             ..EpochEndOffset::default()
         },
         Ok(None) => undefined_end_offset(requested, ErrorCode::None),
@@ -92,7 +92,3 @@ fn undefined_end_offset(requested: &OffsetForLeaderPartition, error: ErrorCode) 
         end_offset: -1,
     }
 }
-// RENAME all asks_as_broker is_broker
-// RENAME all asked requested
-// RENAME all known resolved
-// RENAME all found epoch_end

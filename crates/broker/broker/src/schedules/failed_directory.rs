@@ -4,7 +4,7 @@ use environment::Output;
 use replicas::runtime::context::Context;
 use types::{Instant, Now, Timestamp};
 
-use super::partition::with_records;
+use super::partition::fixture_with_records;
 use super::run_single_threaded;
 
 /// If a replica kept fetching, it would rejoin the ISR each time that a heartbeat removed it, and
@@ -12,7 +12,7 @@ use super::run_single_threaded;
 #[test]
 fn failure_of_last_log_directory_closes_its_replicas() {
     run_single_threaded(|| {
-        let fixture = with_records(&[], b"ab");
+        let fixture = fixture_with_records(&[], b"ab");
         let now = Now {
             instant: Instant(1_000_000_000),
             wall: Timestamp(1_700_000_000_000),

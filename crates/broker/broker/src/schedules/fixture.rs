@@ -72,7 +72,7 @@ impl Entropy for FakeEnvironment {
 
 impl Clock for FakeEnvironment {
     fn now(&self) -> Now {
-        at(Duration::ZERO)
+        time_after(Duration::ZERO)
     }
 }
 
@@ -94,8 +94,7 @@ pub(super) struct Fixture {
     requests: Mutex<BTreeMap<RequestId, TestRequest>>,
 }
 
-// RENAME at time_after
-fn at(after: Duration) -> Now {
+fn time_after(after: Duration) -> Now {
     Now {
         instant: Instant(1_000_000_000) + after,
         wall: Timestamp(1_700_000_000_000),
@@ -200,7 +199,7 @@ impl Fixture {
         let mut out = Vec::new();
         fixture
             .broker
-            .on_started(&mut Context::new(at(Duration::ZERO), &mut out));
+            .on_started(&mut Context::new(time_after(Duration::ZERO), &mut out));
         fixture.handle_outputs(out);
         Arc::new(fixture)
     }
@@ -240,13 +239,13 @@ impl Fixture {
 
     /// Expires all request deadlines.
     pub(super) fn expire_deadlines(&self) {
-        let now = at(AFTER_ALL_DEADLINES);
+        let now = time_after(AFTER_ALL_DEADLINES);
         let mut out = Vec::new();
         let mut cx = Context::new(now, &mut out);
-        for due in self.broker.shared.deadlines.take_due(now.instant) {
+        for event in self.broker.shared.deadlines.take_due(now.instant) {
             // Skip periodic tasks, because they contact a controller and the tests have none.
-            if !matches!(due, TimerEvent::Task(_)) {
-                crate::broker::fire_deadline(&self.broker, &mut cx, due);
+            if !matches!(event, TimerEvent::Task(_)) {
+                crate::broker::fire_deadline(&self.broker, &mut cx, event);
             }
         }
         self.broker.run_effects(&mut cx);
@@ -254,7 +253,7 @@ impl Fixture {
     }
 
     /// Sends a request on the calling thread.
-    pub(super) fn send_request(&self, connection: u64, sequence: u64, ask: &TestRequest) {
+    pub(super) fn send_request(&self, connection: u64, sequence: u64, request: &TestRequest) {
         let from = ConnectionInfo::anonymous(
             ConnectionId(connection),
             "PLAINTEXT".into(),
@@ -268,10 +267,13 @@ impl Fixture {
         self.requests
             .lock()
             .unwrap_or_else(PoisonError::into_inner)
-            .insert(id, ask.clone());
+            .insert(id, request.clone());
         let mut out = Vec::new();
-        let now = at(Duration::ZERO);
-        match self.broker.handle(now, &from, id, ask.to_bytes(), &mut out) {
+        let now = time_after(Duration::ZERO);
+        match self
+            .broker
+            .handle(now, &from, id, request.to_bytes(), &mut out)
+        {
             Reply::Later | Reply::Parked { .. } => {}
             reply => self.record_response(id, reply),
         }
@@ -279,8 +281,12 @@ impl Fixture {
     }
 
     /// Sends a request that must complete immediately, and returns its response.
-    pub(super) fn send_and_receive(&self, connection: u64, ask: &TestRequest) -> ResponseSummary {
-        self.send_request(connection, 0, ask);
+    pub(super) fn send_and_receive(
+        &self,
+        connection: u64,
+        request: &TestRequest,
+    ) -> ResponseSummary {
+        self.send_request(connection, 0, request);
         self.only_response(connection, 0)
     }
 
@@ -298,15 +304,15 @@ impl Fixture {
         let Reply::Now(frame) = reply else {
             panic!("request {id:?} ends with {reply:?}");
         };
-        let asked = self.requests.lock().unwrap_or_else(PoisonError::into_inner);
-        let ask = asked.get(&id).expect("a request that was made").clone();
-        drop(asked);
-        let answer = frame.into_bytes().expect("a disk in memory");
-        let mut answers = self
+        let requests = self.requests.lock().unwrap_or_else(PoisonError::into_inner);
+        let request = requests.get(&id).expect("a request that was made").clone();
+        drop(requests);
+        let response = frame.into_bytes().expect("a disk in memory");
+        let mut responses = self
             .responses
             .lock()
             .unwrap_or_else(PoisonError::into_inner);
-        answers.entry(id).or_default().push((ask, answer));
+        responses.entry(id).or_default().push((request, response));
     }
 
     /// Handles the broker's outputs as a driver would.
@@ -331,7 +337,7 @@ impl Fixture {
                 Output::Run(id, job) => self.pending().jobs.push_back((id, job)),
                 Output::Defer(id) => self.deliver_at(elapsed, Event::JobCompleted(id, Ok(()))),
                 Output::Stopped => self.pending().has_stopped = true,
-                Output::Exit(why) => panic!("{why}"),
+                Output::Exit(reason) => panic!("{reason}"),
                 _ => {}
             }
         }
@@ -387,7 +393,7 @@ impl Fixture {
 
     fn deliver_at(&self, elapsed: Duration, event: Event) {
         let mut out = Vec::new();
-        self.broker.on(at(elapsed), event, &mut out);
+        self.broker.on(time_after(elapsed), event, &mut out);
         self.handle_outputs_at(elapsed, out);
     }
 
@@ -404,18 +410,21 @@ impl Fixture {
     }
 
     /// Expires the timer of `task` and ticks the broker.
-    // RENAME fire fire_timer
-    pub(super) fn fire(&self, task: Task) {
+    pub(super) fn fire_timer(&self, task: Task) {
         let mut out = Vec::new();
         let deadlines = &self.broker.shared.deadlines;
-        deadlines.schedule(at(Duration::ZERO).instant, TimerEvent::Task(task), &mut out);
+        deadlines.schedule(
+            time_after(Duration::ZERO).instant,
+            TimerEvent::Task(task),
+            &mut out,
+        );
         self.tick(Duration::ZERO);
     }
 
     /// Ticks the broker at `elapsed` after the start of the test.
     pub(super) fn tick(&self, elapsed: Duration) {
         let mut out = Vec::new();
-        self.broker.tick(at(elapsed), &mut out);
+        self.broker.tick(time_after(elapsed), &mut out);
         self.handle_outputs_at(elapsed, out);
     }
 
@@ -440,7 +449,7 @@ impl Fixture {
     /// Runs `body` as a background task, so that all other background work has to queue.
     pub(super) fn while_background_is_busy(self: &Arc<Self>, body: fn(&Self)) {
         let (fixture, mut out) = (Arc::clone(self), Vec::new());
-        let mut cx = Context::new(at(Duration::ZERO), &mut out);
+        let mut cx = Context::new(time_after(Duration::ZERO), &mut out);
         self.broker
             .background
             .run(&self.broker, &mut cx, move |_, _| body(&fixture));
@@ -453,26 +462,19 @@ impl Fixture {
             connection: ConnectionId(connection),
             sequence,
         };
-        let answers = self
+        let responses = self
             .responses
             .lock()
             .unwrap_or_else(PoisonError::into_inner);
-        let given = answers.get(&id).map_or(&[][..], Vec::as_slice);
+        let received = responses.get(&id).map_or(&[][..], Vec::as_slice);
         assert_eq!(
-            given.len(),
+            received.len(),
             1,
             "responses to request {connection}/{sequence}"
         );
-        given
+        received
             .first()
-            .map(|(ask, answer)| ask.parse_response(answer.clone()))
+            .map(|(request, response)| request.parse_response(response.clone()))
             .expect("one")
     }
 }
-// RENAME all ask request
-// RENAME all asked requests
-// RENAME all answer response
-// RENAME all answers responses
-// RENAME all given received
-// RENAME all why reason
-// RENAME all due event

@@ -13,23 +13,22 @@ use types::Uuid;
 
 use super::fixture::{Fixture, LEADER};
 use super::partition::{
-    COMPACTED, add_topic, consume, fetch, numbered, produce, request, segment_files, spawn,
-    with_records,
+    COMPACTED, add_topic, consume, fetch, fixture_with_records, produce, request, segment_files,
+    spawn, with_offsets,
 };
 use super::requests::TestRequest;
 use super::{explore_interleavings, join_all};
 
 /// Long enough for the removal of deleted logs and the first repair attempt to become due.
-// RENAME SOON SHORT_DELAY
-const SOON: Duration = Duration::from_millis(500);
+const SHORT_DELAY: Duration = Duration::from_millis(500);
 
 #[test]
 fn compaction_keeps_the_latest_record_of_each_key() {
     explore_interleavings("compaction, produce and fetch", || {
-        let fixture = with_records(&COMPACTED, b"abab");
+        let fixture = fixture_with_records(&COMPACTED, b"abab");
         join_all(vec![
             spawn(&fixture, |fixture| {
-                fixture.fire(Task::Compact);
+                fixture.fire_timer(Task::Compact);
                 fixture.run_jobs();
             }),
             spawn(&fixture, |fixture| {
@@ -37,21 +36,21 @@ fn compaction_keeps_the_latest_record_of_each_key() {
                 fixture.run_flushes();
             }),
             spawn(&fixture, |fixture| {
-                let (seen, produced) = (consume(fixture, 0), numbered(b"ababca"));
-                assert!(seen.is_sorted_by(|a, b| a.0 < b.0), "{seen:?}");
+                let (consumed, produced) = (consume(fixture, 0), with_offsets(b"ababca"));
+                assert!(consumed.is_sorted_by(|a, b| a.0 < b.0), "{consumed:?}");
                 assert!(
-                    seen.iter().all(|record| produced.contains(record)),
-                    "{seen:?}"
+                    consumed.iter().all(|record| produced.contains(record)),
+                    "{consumed:?}"
                 );
                 // These records survive compaction, because any newer record with the same key is
                 // in the active segment.
                 assert!(
-                    seen.contains(&(2, b'a')) && seen.contains(&(3, b'b')),
-                    "{seen:?}"
+                    consumed.contains(&(2, b'a')) && consumed.contains(&(3, b'b')),
+                    "{consumed:?}"
                 );
             }),
         ]);
-        fixture.fire(Task::Compact);
+        fixture.fire_timer(Task::Compact);
         fixture.run_jobs();
         assert_eq!(
             consume(&fixture, 0),
@@ -65,15 +64,15 @@ fn retention_deletes_only_a_prefix_of_the_log() {
     explore_interleavings("retention, produce and fetch", || {
         // Two batches fit into the limit, and three do not.
         let limits = [("retention.bytes", "140"), ("retention.ms", "-1")];
-        let fixture = with_records(&limits, b"abcd");
+        let fixture = fixture_with_records(&limits, b"abcd");
         join_all(vec![
-            spawn(&fixture, |fixture| fixture.fire(Task::Retention)),
+            spawn(&fixture, |fixture| fixture.fire_timer(Task::Retention)),
             spawn(&fixture, |fixture| {
                 produce(fixture, b"ef");
                 fixture.run_flushes();
             }),
             spawn(&fixture, |fixture| {
-                for (offset, key) in numbered(b"abcd") {
+                for (offset, key) in with_offsets(b"abcd") {
                     let response = fetch(fixture, offset);
                     if response.error() == ErrorCode::OffsetOutOfRange {
                         assert!(fetch(fixture, 4).offset() > offset);
@@ -83,9 +82,9 @@ fn retention_deletes_only_a_prefix_of_the_log() {
                 }
             }),
         ]);
-        fixture.fire(Task::Retention);
+        fixture.fire_timer(Task::Retention);
         fixture.run_flushes();
-        fixture.fire(Task::Retention);
+        fixture.fire_timer(Task::Retention);
         assert_eq!(fetch(&fixture, 3).error(), ErrorCode::OffsetOutOfRange);
         assert_eq!(consume(&fixture, 4), [(4, b'e'), (5, b'f')]);
         assert_eq!(segment_files(&fixture).len(), 2);
@@ -93,8 +92,7 @@ fn retention_deletes_only_a_prefix_of_the_log() {
 }
 
 /// Reads the partition's entry in a checkpoint file.
-// RENAME checkpointed read_checkpoint
-pub(super) fn checkpointed(fixture: &Fixture, file: &str) -> Option<i64> {
+pub(super) fn read_checkpoint(fixture: &Fixture, file: &str) -> Option<i64> {
     let text = fixture
         .disk
         .inspect(&Path::new("/data").join(file), <[u8]>::to_vec)?;
@@ -108,12 +106,12 @@ pub(super) fn checkpointed(fixture: &Fixture, file: &str) -> Option<i64> {
 #[test]
 fn checkpoints_never_run_ahead_of_the_log() {
     explore_interleavings("checkpoints, produce and fetch", || {
-        let fixture = with_records(&[], b"ab");
+        let fixture = fixture_with_records(&[], b"ab");
         join_all(vec![
             spawn(&fixture, |fixture| {
-                fixture.fire(Task::Checkpoint);
+                fixture.fire_timer(Task::Checkpoint);
                 fixture.run_jobs();
-                let watermark = checkpointed(fixture, "replication-offset-checkpoint");
+                let watermark = read_checkpoint(fixture, "replication-offset-checkpoint");
                 let readable = consume(fixture, 0).len();
                 let watermark = usize::try_from(watermark.expect("an entry")).expect("an offset");
                 assert!(
@@ -123,30 +121,30 @@ fn checkpoints_never_run_ahead_of_the_log() {
             }),
             spawn(&fixture, |fixture| produce(fixture, b"cd")),
             spawn(&fixture, |fixture| {
-                assert!(consume(fixture, 0).starts_with(&numbered(b"ab")))
+                assert!(consume(fixture, 0).starts_with(&with_offsets(b"ab")))
             }),
         ]);
         // Only the first segment has been flushed.
-        let recovery_point = checkpointed(&fixture, "recovery-point-offset-checkpoint");
+        let recovery_point = read_checkpoint(&fixture, "recovery-point-offset-checkpoint");
         assert_eq!(recovery_point, Some(1));
         fixture.run_flushes();
-        fixture.fire(Task::Checkpoint);
+        fixture.fire_timer(Task::Checkpoint);
         fixture.run_jobs();
         assert_eq!(
-            checkpointed(&fixture, "replication-offset-checkpoint"),
+            read_checkpoint(&fixture, "replication-offset-checkpoint"),
             Some(4)
         );
         assert_eq!(
-            checkpointed(&fixture, "recovery-point-offset-checkpoint"),
+            read_checkpoint(&fixture, "recovery-point-offset-checkpoint"),
             Some(3)
         );
-        assert_eq!(consume(&fixture, 0), numbered(b"abcd"));
+        assert_eq!(consume(&fixture, 0), with_offsets(b"abcd"));
     });
 }
 
 fn scrub(fixture: &Fixture) {
     for _ in 0..4 {
-        fixture.fire(Task::Scrub);
+        fixture.fire_timer(Task::Scrub);
         fixture.run_jobs();
     }
 }
@@ -154,11 +152,11 @@ fn scrub(fixture: &Fixture) {
 #[test]
 fn scrubbing_finds_no_corruption_in_a_log_that_is_being_compacted() {
     explore_interleavings("scrubbing, compaction, produce and fetch", || {
-        let fixture = with_records(&COMPACTED, b"aab");
+        let fixture = fixture_with_records(&COMPACTED, b"aab");
         join_all(vec![
             spawn(&fixture, scrub),
             spawn(&fixture, |fixture| {
-                fixture.fire(Task::Compact);
+                fixture.fire_timer(Task::Compact);
                 fixture.run_jobs();
             }),
             spawn(&fixture, |fixture| {
@@ -170,7 +168,7 @@ fn scrubbing_finds_no_corruption_in_a_log_that_is_being_compacted() {
             }),
         ]);
         fixture.run_jobs();
-        fixture.tick(SOON);
+        fixture.tick(SHORT_DELAY);
         assert!(fixture.take_call(Lane::Repair).is_none());
         assert_eq!(consume(&fixture, 0), [(1, b'a'), (2, b'b'), (3, b'c')]);
     });
@@ -186,7 +184,7 @@ fn corrupt_second_segment(fixture: &Fixture) {
 #[test]
 fn scrubbing_finds_corruption_during_produce_and_fetch() {
     explore_interleavings("scrubbing of a corrupt log, produce and fetch", || {
-        let fixture = with_records(&[], b"abc");
+        let fixture = fixture_with_records(&[], b"abc");
         corrupt_second_segment(&fixture);
         join_all(vec![
             spawn(&fixture, scrub),
@@ -197,7 +195,7 @@ fn scrubbing_finds_corruption_during_produce_and_fetch() {
         ]);
         assert_ne!(fetch(&fixture, 1).error(), ErrorCode::None);
         assert_eq!(consume(&fixture, 2), [(2, b'c'), (3, b'd'), (4, b'e')]);
-        fixture.tick(SOON);
+        fixture.tick(SHORT_DELAY);
         assert!(fixture.take_call(Lane::Repair).is_some());
     });
 }
@@ -205,11 +203,11 @@ fn scrubbing_finds_corruption_during_produce_and_fetch() {
 #[test]
 fn repair_restores_records_and_never_exposes_corrupt_ones() {
     explore_interleavings("repair, produce and fetch", || {
-        let fixture = with_records(&[], b"abc");
+        let fixture = fixture_with_records(&[], b"abc");
         let intact = fetch(&fixture, 1).batches();
         corrupt_second_segment(&fixture);
         scrub(&fixture);
-        fixture.tick(SOON);
+        fixture.tick(SHORT_DELAY);
         let call = fixture.take_call(Lane::Repair).expect("a repair fetch");
         join_all(vec![
             spawn(&fixture, move |fixture| {
@@ -227,17 +225,17 @@ fn repair_restores_records_and_never_exposes_corrupt_ones() {
             }),
         ]);
         fixture.run_flushes();
-        assert_eq!(consume(&fixture, 0), numbered(b"abcde"));
+        assert_eq!(consume(&fixture, 0), with_offsets(b"abcde"));
     });
 }
 
 #[test]
 fn topic_deletion_during_maintenance_removes_all_segments() {
     explore_interleavings("topic deletion, maintenance, produce and fetch", || {
-        let fixture = with_records(&COMPACTED, b"aab");
-        let succeeds_or_is_unknown = |ask: TestRequest| {
+        let fixture = fixture_with_records(&COMPACTED, b"aab");
+        let succeeds_or_is_unknown = |test_request: TestRequest| {
             move |fixture: &Fixture| {
-                let error = request(fixture, &ask).error();
+                let error = request(fixture, &test_request).error();
                 let expected = [
                     ErrorCode::None,
                     ErrorCode::UnknownTopicId,
@@ -257,7 +255,7 @@ fn topic_deletion_during_maintenance_removes_all_segments() {
                     Task::Checkpoint,
                     Task::Retention,
                 ] {
-                    fixture.fire(task);
+                    fixture.fire_timer(task);
                 }
             }),
             spawn(&fixture, Fixture::run_jobs),
@@ -269,12 +267,12 @@ fn topic_deletion_during_maintenance_removes_all_segments() {
         ]);
         fixture.run_jobs();
         fixture.run_flushes();
-        fixture.tick(SOON);
-        fixture.fire(Task::Checkpoint);
+        fixture.tick(SHORT_DELAY);
+        fixture.fire_timer(Task::Checkpoint);
         fixture.run_jobs();
         assert_eq!(segment_files(&fixture), [""; 0]);
         assert_eq!(
-            checkpointed(&fixture, "replication-offset-checkpoint"),
+            read_checkpoint(&fixture, "replication-offset-checkpoint"),
             None
         );
         assert_eq!(fetch(&fixture, 0).error(), ErrorCode::UnknownTopicId);
@@ -284,7 +282,7 @@ fn topic_deletion_during_maintenance_removes_all_segments() {
 /// Returns a broker that has begun to load a group with the committed offsets 1, 2 and 3.
 fn loading_coordinator() -> Arc<Fixture> {
     let topic_id = Uuid::from_u128(0x9000);
-    let fixture = with_records(&[], b"a");
+    let fixture = fixture_with_records(&[], b"a");
     add_topic(
         &fixture,
         CONSUMER_OFFSETS,
@@ -333,7 +331,7 @@ fn coordinator_serves_no_offsets_until_loading_completes() {
                 }),
                 spawn(&fixture, |fixture| {
                     produce(fixture, b"b");
-                    assert_eq!(consume(fixture, 0), numbered(b"ab"));
+                    assert_eq!(consume(fixture, 0), with_offsets(b"ab"));
                     fixture.send_request(1, 0, &TestRequest::commit_offset(4));
                 }),
             ]);
@@ -349,5 +347,3 @@ fn coordinator_serves_no_offsets_until_loading_completes() {
         },
     );
 }
-// RENAME all ask test_request
-// RENAME all seen consumed

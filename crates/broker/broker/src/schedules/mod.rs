@@ -33,10 +33,10 @@ const STACK_BYTES: usize = 1 << 20;
 fn explore_interleavings(name: &str, scenario: fn()) {
     let factor = std::env::var("HIGHWATER_ORDERS").ok();
     let factor = factor.and_then(|text| text.parse().ok()).unwrap_or(1_usize);
-    let orders = INTERLEAVINGS * factor;
+    let iterations = INTERLEAVINGS * factor;
     let schedulers: [Box<dyn Scheduler + Send>; 2] = [
-        Box::new(RandomScheduler::new_from_seed(17, orders)),
-        Box::new(PctScheduler::new_from_seed(17, PCT_DEPTH, orders)),
+        Box::new(RandomScheduler::new_from_seed(17, iterations)),
+        Box::new(PctScheduler::new_from_seed(17, PCT_DEPTH, iterations)),
     ];
     let mut tried = 0;
     for scheduler in schedulers {
@@ -102,8 +102,7 @@ fn replicate(fixture: &Fixture) {
     }
 }
 
-// RENAME produces_are_settled_once produce_replicate_and_expire
-fn produces_are_settled_once() {
+fn produce_replicate_and_expire() {
     let fixture = Fixture::new();
     join_all(vec![
         spawn_client(
@@ -126,8 +125,8 @@ fn produces_are_settled_once() {
     fixture.expire_deadlines();
     for sequence in [0, 1] {
         let error = fixture.only_response(1, sequence).error();
-        let right = [ErrorCode::None, ErrorCode::RequestTimedOut];
-        assert!(right.contains(&error), "{error:?}");
+        let expected = [ErrorCode::None, ErrorCode::RequestTimedOut];
+        assert!(expected.contains(&error), "{error:?}");
     }
 }
 
@@ -135,12 +134,11 @@ fn produces_are_settled_once() {
 fn produce_racing_with_replication_and_timeout_gets_one_response() {
     explore_interleavings(
         "produces, a follower that is faster than the handler, a deadline",
-        produces_are_settled_once,
+        produce_replicate_and_expire,
     );
 }
 
-// RENAME readers_are_woken fetch_while_producing
-fn readers_are_woken() {
+fn fetch_while_producing() {
     let fixture = Fixture::new();
     join_all(vec![
         spawn_client(&fixture, 1, [TestRequest::consumer_fetch(0)]),
@@ -164,12 +162,11 @@ fn readers_are_woken() {
 fn new_record_wakes_fetch_that_is_about_to_wait() {
     explore_interleavings(
         "a reader is about to wait while its record comes",
-        readers_are_woken,
+        fetch_while_producing,
     );
 }
 
-// RENAME session_fetches_overlap overlap_session_fetches
-fn session_fetches_overlap() {
+fn overlap_session_fetches() {
     let fixture = Fixture::new();
     let session = fixture.open_session();
     join_all(vec![
@@ -195,12 +192,11 @@ fn session_fetches_overlap() {
 fn fetch_superseded_within_its_session_gets_response() {
     explore_interleavings(
         "fetches of one session overtake each other while records come",
-        session_fetches_overlap,
+        overlap_session_fetches,
     );
 }
 
-// RENAME leaders_change change_leader_during_requests
-fn leaders_change() {
+fn change_leader_during_requests() {
     let fixture = Fixture::new();
     join_all(vec![
         spawn_client(
@@ -220,16 +216,16 @@ fn leaders_change() {
     ]);
     fixture.expire_deadlines();
     for (connection, sequence) in [(1, 0), (1, 1), (2, 0), (2, 1)] {
-        let reported = fixture.only_response(connection, sequence);
-        if reported.error() == ErrorCode::NotLeaderOrFollower {
+        let response = fixture.only_response(connection, sequence);
+        if response.error() == ErrorCode::NotLeaderOrFollower {
             // The response must name the new leader, not this broker.
             assert_eq!(
-                reported.leader(),
+                response.leader(),
                 FOLLOWER,
                 "request {connection}/{sequence}"
             );
         } else {
-            assert_eq!(reported.error(), ErrorCode::None);
+            assert_eq!(response.error(), ErrorCode::None);
         }
     }
     let last = fixture.send_and_receive(3, &TestRequest::produce());
@@ -240,12 +236,11 @@ fn leaders_change() {
 fn request_racing_with_leader_change_reports_new_leader() {
     explore_interleavings(
         "the image is swapped under produces and readers",
-        leaders_change,
+        change_leader_during_requests,
     );
 }
 
-// RENAME readers_are_redirected change_leader_during_fetch
-fn readers_are_redirected() {
+fn change_leader_during_fetch() {
     let fixture = Fixture::new();
     join_all(vec![
         spawn_client(
@@ -256,27 +251,26 @@ fn readers_are_redirected() {
         spawn_leader_change(&fixture),
     ]);
     // No deadline has passed. The fetch completes whether it arrived before or after the change.
-    let reported = fixture.only_response(1, 0);
-    assert_eq!(reported.error(), ErrorCode::FencedLeaderEpoch);
-    assert_eq!(reported.leader(), FOLLOWER);
+    let response = fixture.only_response(1, 0);
+    assert_eq!(response.error(), ErrorCode::FencedLeaderEpoch);
+    assert_eq!(response.leader(), FOLLOWER);
 }
 
 #[test]
 fn parked_fetch_is_redirected_to_new_leader() {
     explore_interleavings(
         "the image is swapped while a reader looks and waits",
-        readers_are_redirected,
+        change_leader_during_fetch,
     );
 }
 
-// RENAME topics_appear create_topic_during_metadata_requests
-fn topics_appear() {
+fn create_topic_during_metadata_requests() {
     let fixture = Fixture::new();
-    let maker = Arc::clone(&fixture);
+    let creator = Arc::clone(&fixture);
     join_all(vec![
         spawn_client(&fixture, 1, [TestRequest::metadata("late")]),
         spawn_client(&fixture, 2, [TestRequest::metadata("late")]),
-        thread::spawn(move || maker.create_topic("late")),
+        thread::spawn(move || creator.create_topic("late")),
     ]);
     // No deadline has passed.
     for connection in [1, 2] {
@@ -286,11 +280,13 @@ fn topics_appear() {
 
 #[test]
 fn metadata_request_completes_when_awaited_topic_appears() {
-    explore_interleavings("a topic appears while it is asked for", topics_appear);
+    explore_interleavings(
+        "a topic appears while it is asked for",
+        create_topic_during_metadata_requests,
+    );
 }
 
-// RENAME topic_is_deleted delete_topic_during_requests
-fn topic_is_deleted() {
+fn delete_topic_during_requests() {
     let fixture = Fixture::new();
     let remover = Arc::clone(&fixture);
     join_all(vec![
@@ -320,9 +316,8 @@ fn topic_is_deleted() {
 
 #[test]
 fn topic_deletion_completes_waiting_requests() {
-    explore_interleavings("a topic goes under produces and readers", topic_is_deleted);
+    explore_interleavings(
+        "a topic goes under produces and readers",
+        delete_topic_during_requests,
+    );
 }
-// RENAME all orders iterations
-// RENAME all right expected
-// RENAME all reported response
-// RENAME all maker creator

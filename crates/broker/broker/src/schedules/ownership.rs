@@ -13,7 +13,8 @@ use types::Uuid;
 
 use super::fixture::Fixture;
 use super::partition::{
-    COMPACTED, add_topic, consume, numbered, produce, segment_files, send, spawn, with_records,
+    COMPACTED, add_topic, consume, fixture_with_records, produce, segment_files, send, spawn,
+    with_offsets,
 };
 use super::requests::TestRequest;
 use super::{explore_interleavings, join_all, run_single_threaded};
@@ -38,8 +39,8 @@ fn concurrent_compaction_triggers_respect_cleaner_thread_limit() {
     explore_interleavings(
         "a cleaning completes while the compaction timer fires",
         || {
-            let fixture = with_records(&COMPACTED, b"aab");
-            fixture.fire(Task::Compact);
+            let fixture = fixture_with_records(&COMPACTED, b"aab");
+            fixture.fire_timer(Task::Compact);
             add_topic(
                 &fixture,
                 "other",
@@ -53,7 +54,7 @@ fn concurrent_compaction_triggers_respect_cleaner_thread_limit() {
                 spawn(&fixture, finish_cleaning),
                 spawn(&fixture, |fixture| {
                     for _ in 0..6 {
-                        fixture.fire(Task::Compact);
+                        fixture.fire_timer(Task::Compact);
                     }
                 }),
             ]);
@@ -76,14 +77,14 @@ fn has_checkpoint(fixture: &Fixture) -> bool {
 #[test]
 fn background_work_is_queued_while_another_task_runs() {
     run_single_threaded(|| {
-        let fixture = with_records(&COMPACTED, b"aab");
-        fixture.fire(Task::Compact);
+        let fixture = fixture_with_records(&COMPACTED, b"aab");
+        fixture.fire_timer(Task::Compact);
         fixture.while_background_is_busy(|fixture| {
-            fixture.fire(Task::Checkpoint);
+            fixture.fire_timer(Task::Checkpoint);
             fixture.run_jobs();
             fixture.create_topic("late");
             assert!(!has_checkpoint(fixture));
-            assert_eq!(consume(fixture, 0), numbered(b"aab"));
+            assert_eq!(consume(fixture, 0), with_offsets(b"aab"));
             assert!(fixture.broker.image().topic("late").is_none());
         });
         fixture.run_jobs();
@@ -96,7 +97,7 @@ fn background_work_is_queued_while_another_task_runs() {
 #[test]
 fn shutdown_closes_logs_after_the_running_task() {
     run_single_threaded(|| {
-        let fixture = with_records(&[], b"ab");
+        let fixture = fixture_with_records(&[], b"ab");
         fixture.while_background_is_busy(|fixture| {
             fixture.deliver(Event::Stop);
             assert!(!fixture.pending().has_stopped);
@@ -109,7 +110,7 @@ fn shutdown_closes_logs_after_the_running_task() {
 #[test]
 fn flushes_and_fetch_timeouts_do_not_wait_for_background_task() {
     run_single_threaded(|| {
-        let fixture = with_records(&[("flush.messages", "1")], b"");
+        let fixture = fixture_with_records(&[("flush.messages", "1")], b"");
         fixture.while_background_is_busy(|fixture| {
             let producer = send(fixture, &TestRequest::produce());
             assert!(!fixture.pending().flushes.is_empty());

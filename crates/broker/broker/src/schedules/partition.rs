@@ -21,8 +21,7 @@ pub(super) const COMPACTED: [(&str, &str); 2] = [
 
 /// Returns a broker whose partition has one record per segment and only the leader in its ISR.
 /// The log contains one flushed record for each of `keys`.
-// RENAME with_records fixture_with_records
-pub(super) fn with_records(settings: &[(&str, &str)], keys: &[u8]) -> Arc<Fixture> {
+pub(super) fn fixture_with_records(settings: &[(&str, &str)], keys: &[u8]) -> Arc<Fixture> {
     let fixture = Fixture::new();
     configure_and_fill(&fixture, ("topic", TOPIC_ID), settings, keys);
     fixture
@@ -52,7 +51,7 @@ fn configure_and_fill(
     ];
     let settings = common.iter().chain(settings);
     let mut records: Vec<_> = settings
-        .map(|(name, value)| setting(topic, name, value))
+        .map(|(name, value)| config_record(topic, name, value))
         .collect();
     records.push(shrink_isr(id));
     fixture.commit(&records);
@@ -61,8 +60,7 @@ fn configure_and_fill(
 }
 
 /// Builds the metadata record that sets a topic config.
-// RENAME setting config_record
-fn setting(topic: &str, name: &str, value: &str) -> Record {
+fn config_record(topic: &str, name: &str, value: &str) -> Record {
     ConfigRecord {
         resource_type: ConfigResourceType::TOPIC.0,
         resource_name: topic.into(),
@@ -135,8 +133,7 @@ pub(super) fn consume(fixture: &Fixture, mut offset: i64) -> Vec<(i64, u8)> {
 }
 
 /// Pairs each key with its offset in a log that starts at zero.
-// RENAME numbered with_offsets
-pub(super) fn numbered(keys: &[u8]) -> Vec<(i64, u8)> {
+pub(super) fn with_offsets(keys: &[u8]) -> Vec<(i64, u8)> {
     (0..).zip(keys.iter().copied()).collect()
 }
 

@@ -151,10 +151,10 @@ impl TestRequest {
     }
 
     /// Decodes a response to this request.
-    pub(super) fn parse_response(&self, answer: Bytes) -> ResponseSummary {
+    pub(super) fn parse_response(&self, frame: Bytes) -> ResponseSummary {
         match self {
             Self::Produce(_) => {
-                let response = decode::<ProduceRequest>(PRODUCE_VERSION, answer);
+                let response = decode::<ProduceRequest>(PRODUCE_VERSION, frame);
                 let topic = response.responses.first().expect("a topic");
                 let partition = topic.partition_responses.first().expect("a partition");
                 ResponseSummary {
@@ -165,7 +165,7 @@ impl TestRequest {
                 }
             }
             Self::Fetch(_) => {
-                let response = decode::<FetchRequest>(FETCH_VERSION, answer);
+                let response = decode::<FetchRequest>(FETCH_VERSION, frame);
                 let partitions = response.responses.iter().flat_map(|it| &it.partitions);
                 let partition = partitions.last().cloned().unwrap_or_default();
                 ResponseSummary {
@@ -180,7 +180,7 @@ impl TestRequest {
                 }
             }
             Self::OffsetCommit(_) => {
-                let response = decode::<OffsetCommitRequest>(OFFSETS_VERSION, answer);
+                let response = decode::<OffsetCommitRequest>(OFFSETS_VERSION, frame);
                 let mut partitions = response.topics.iter().flat_map(|it| &it.partitions);
                 ResponseSummary {
                     error: partitions.next().expect("a partition").error_code,
@@ -188,7 +188,7 @@ impl TestRequest {
                 }
             }
             Self::OffsetFetch(_) => {
-                let response = decode::<OffsetFetchRequest>(OFFSETS_VERSION, answer);
+                let response = decode::<OffsetFetchRequest>(OFFSETS_VERSION, frame);
                 let mut partitions = response.topics.iter().flat_map(|it| &it.partitions);
                 ResponseSummary {
                     error: response.error_code,
@@ -197,7 +197,7 @@ impl TestRequest {
                 }
             }
             Self::Metadata(_) => {
-                let response = decode::<MetadataRequest>(METADATA_VERSION, answer);
+                let response = decode::<MetadataRequest>(METADATA_VERSION, frame);
                 let topic = response.topics.first().expect("a topic");
                 let leader = topic.partitions.first().map_or(-1, |it| it.leader_id);
                 ResponseSummary {
@@ -241,8 +241,8 @@ fn encode<R: Request>(version: i16, request: &R) -> Frame {
     encode_request(version, 1, Some("scene"), request).expect("an encodable request")
 }
 
-fn decode<R: Request>(version: i16, answer: Bytes) -> R::Response {
-    let (_, response) = decode_response::<R>(version, answer).expect("a valid response");
+fn decode<R: Request>(version: i16, frame: Bytes) -> R::Response {
+    let (_, response) = decode_response::<R>(version, frame).expect("a valid response");
     response
 }
 
@@ -301,4 +301,3 @@ impl ResponseSummary {
         self.session
     }
 }
-// RENAME all answer frame

@@ -16,13 +16,14 @@ use replicas::runtime::deadlines::{Task, TimerEvent};
 use types::{Instant, Now, PartitionIndex, Timestamp, Uuid};
 
 use super::fixture::{Fixture, topic};
-use super::maintenance::checkpointed;
-use super::partition::{COMPACTED, add_topic, consume, fetch, numbered, produce, with_records};
+use super::maintenance::read_checkpoint;
+use super::partition::{
+    COMPACTED, add_topic, consume, fetch, fixture_with_records, produce, with_offsets,
+};
 use super::run_single_threaded;
 
 const HIGH_WATERMARKS: &str = "replication-offset-checkpoint";
-// RENAME SCANS PERIODIC_TASKS
-const SCANS: [Task; 7] = [
+const PERIODIC_TASKS: [Task; 7] = [
     Task::Flush,
     Task::Lag,
     Task::Retention,
@@ -32,8 +33,7 @@ const SCANS: [Task; 7] = [
     Task::Transactions,
 ];
 
-// RENAME hosted hosted_partition
-fn hosted(fixture: &Fixture, name: &str) -> Arc<HostedPartition> {
+fn hosted_partition(fixture: &Fixture, name: &str) -> Arc<HostedPartition> {
     let id = fixture.broker.image().topic(name).expect("a topic").id;
     let partitions = &fixture.broker.replicas.partitions;
     partitions.get(id, PartitionIndex(0)).expect("a replica")
@@ -47,7 +47,7 @@ fn periodic_tasks_do_not_flush_on_the_calling_thread() {
             ("retention.bytes", "140"),
             ("retention.ms", "-1"),
         ];
-        let fixture = with_records(&settings, b"abcd");
+        let fixture = fixture_with_records(&settings, b"abcd");
         add_topic(
             &fixture,
             "other",
@@ -62,27 +62,27 @@ fn periodic_tasks_do_not_flush_on_the_calling_thread() {
             error: ErrorKind::Other,
             times: u32::MAX,
         });
-        for task in SCANS {
-            fixture.fire(task);
+        for task in PERIODIC_TASKS {
+            fixture.fire_timer(task);
         }
         assert_eq!(fetch(&fixture, 3).offset(), 2, "the log start offset");
         fixture.disk.clear_faults();
         fixture.run_jobs();
-        assert_eq!(checkpointed(&fixture, HIGH_WATERMARKS), Some(4));
+        assert_eq!(read_checkpoint(&fixture, HIGH_WATERMARKS), Some(4));
     });
 }
 
 #[test]
 fn log_directory_has_at_most_one_checkpoint_in_flight() {
     run_single_threaded(|| {
-        let fixture = with_records(&[], b"ab");
-        fixture.fire(Task::Checkpoint);
+        let fixture = fixture_with_records(&[], b"ab");
+        fixture.fire_timer(Task::Checkpoint);
         produce(&fixture, b"c");
-        fixture.fire(Task::Checkpoint);
+        fixture.fire_timer(Task::Checkpoint);
         assert_eq!(fixture.pending().jobs.len(), 1);
         fixture.run_jobs();
-        assert_eq!(checkpointed(&fixture, HIGH_WATERMARKS), Some(3));
-        fixture.fire(Task::Checkpoint);
+        assert_eq!(read_checkpoint(&fixture, HIGH_WATERMARKS), Some(3));
+        fixture.fire_timer(Task::Checkpoint);
         assert_eq!(fixture.pending().jobs.len(), 1);
     });
 }
@@ -90,25 +90,32 @@ fn log_directory_has_at_most_one_checkpoint_in_flight() {
 #[test]
 fn periodic_tasks_skip_locked_partition_and_process_others() {
     run_single_threaded(|| {
-        let fixture = with_records(&COMPACTED, b"aab");
+        let fixture = fixture_with_records(&COMPACTED, b"aab");
         let limits = [("retention.bytes", "140"), ("retention.ms", "-1")];
         add_topic(&fixture, "other", Uuid::from_u128(0x8000), &limits, b"abcd");
-        fixture.fire(Task::Checkpoint);
+        fixture.fire_timer(Task::Checkpoint);
         fixture.run_jobs();
-        let partition = hosted(&fixture, "topic");
+        let partition = hosted_partition(&fixture, "topic");
         // A task that waits for this lock deadlocks, which the scheduler reports.
         let stalled = partition.lock();
-        for task in SCANS {
-            fixture.fire(task);
+        for task in PERIODIC_TASKS {
+            fixture.fire_timer(task);
             fixture.run_jobs();
         }
-        assert_eq!(hosted(&fixture, "other").lock().log.log_start_offset().0, 2);
-        assert_eq!(checkpointed(&fixture, HIGH_WATERMARKS), Some(3));
+        assert_eq!(
+            hosted_partition(&fixture, "other")
+                .lock()
+                .log
+                .log_start_offset()
+                .0,
+            2
+        );
+        assert_eq!(read_checkpoint(&fixture, HIGH_WATERMARKS), Some(3));
         fixture.commit(&topic("late", Uuid::from_u128(0x9000)));
         assert!(fixture.broker.image().topic("late").is_some());
         drop(stalled);
-        assert_eq!(consume(&fixture, 0), numbered(b"aab"));
-        fixture.fire(Task::Compact);
+        assert_eq!(consume(&fixture, 0), with_offsets(b"aab"));
+        fixture.fire_timer(Task::Compact);
         fixture.run_jobs();
         assert_eq!(consume(&fixture, 0), [(1, b'a'), (2, b'b')]);
     });
@@ -117,20 +124,20 @@ fn periodic_tasks_skip_locked_partition_and_process_others() {
 #[test]
 fn cleaning_and_scrubbing_resume_after_partition_is_unlocked() {
     run_single_threaded(|| {
-        let fixture = with_records(&COMPACTED, b"aab");
-        let partition = hosted(&fixture, "topic");
-        fixture.fire(Task::Scrub);
-        fixture.fire(Task::Compact);
+        let fixture = fixture_with_records(&COMPACTED, b"aab");
+        let partition = hosted_partition(&fixture, "topic");
+        fixture.fire_timer(Task::Scrub);
+        fixture.fire_timer(Task::Compact);
         while !fixture.pending().jobs.is_empty() {
             let stalled = partition.lock();
             fixture.run_jobs();
             drop(stalled);
-            fixture.fire(Task::CompactStep);
+            fixture.fire_timer(Task::CompactStep);
             let (id, step) = fixture.pending().jobs.pop_front().expect("a repeated step");
             fixture.deliver(environment::Event::JobCompleted(id, step.run()));
         }
         assert_eq!(consume(&fixture, 0), [(1, b'a'), (2, b'b')]);
-        fixture.fire(Task::Scrub);
+        fixture.fire_timer(Task::Scrub);
         assert_eq!(fixture.pending().jobs.len(), 1, "the postponed slice");
     });
 }
@@ -163,8 +170,8 @@ fn deleted_logs_are_removed_without_locking_directories() {
 #[test]
 fn metrics_do_not_wait_for_a_hung_disk() {
     run_single_threaded(|| {
-        let fixture = with_records(&[], b"a");
-        let partition = hosted(&fixture, "topic");
+        let fixture = fixture_with_records(&[], b"a");
+        let partition = hosted_partition(&fixture, "topic");
         let _hung = (partition.lock(), fixture.broker.replicas.directories.lock());
         fixture.broker.expose(&mut metrics::Exposition::default());
     });
@@ -179,7 +186,7 @@ fn take_heartbeat(fixture: &Fixture) -> Option<Call> {
 fn wants_fence_after(fixture: &Fixture, checks: u32) -> bool {
     let previous = take_heartbeat(fixture).expect("a heartbeat");
     for _ in 0..checks {
-        fixture.fire(Task::Lag);
+        fixture.fire_timer(Task::Lag);
     }
     let unfenced = BrokerHeartbeatResponse {
         is_fenced: false,
@@ -206,7 +213,7 @@ fn heartbeats_request_fencing_while_disk_operation_hangs() {
             ..Default::default()
         };
         fixture.respond(&call, ApiKey::BrokerRegistration, &registered);
-        let partition = hosted(&fixture, "topic");
+        let partition = hosted_partition(&fixture, "topic");
         let hung = partition.lock();
         assert!(!wants_fence_after(&fixture, 3));
         assert!(wants_fence_after(&fixture, 1));

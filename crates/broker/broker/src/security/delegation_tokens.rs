@@ -129,27 +129,23 @@ fn describe_token(
 }
 
 /// Returns the client's own tokens and any others that it is authorized to describe.
-// RENAME local refuse reject
-// RENAME local own principal
-// RENAME local is_wanted matches_owners
-// RENAME local sees may_describe
 pub(crate) fn describe(
     shared: &Shared,
     _: &mut Context<'_>,
     request: &Request<'_>,
     requested: DescribeDelegationTokenRequest,
 ) -> Reply {
-    let refuse = |error: ErrorCode| {
+    let reject = |error: ErrorCode| {
         request.reply(&DescribeDelegationTokenResponse {
             error_code: error.code(),
             ..DescribeDelegationTokenResponse::default()
         })
     };
     if !request.from.may_request_tokens() {
-        return refuse(ErrorCode::DelegationTokenRequestNotAllowed);
+        return reject(ErrorCode::DelegationTokenRequestNotAllowed);
     }
     let Some(config) = &shared.config.delegation_tokens else {
-        return refuse(ErrorCode::DelegationTokenAuthDisabled);
+        return reject(ErrorCode::DelegationTokenAuthDisabled);
     };
     let owners = requested.owners.map(|owners| {
         let name = |owner: &DescribeDelegationTokenOwner| {
@@ -159,13 +155,13 @@ pub(crate) fn describe(
     });
     let image = shared.image.load();
     let access = request.access(&image);
-    let own = request.principal().to_string();
-    let is_wanted = |token: &DelegationTokenRecord| match &owners {
+    let principal = request.principal().to_string();
+    let matches_owners = |token: &DelegationTokenRecord| match &owners {
         Some(owners) => owners.iter().any(|owner| belongs_to(token, owner)),
         None => true,
     };
-    let sees = |token: &DelegationTokenRecord| {
-        belongs_to(token, &own)
+    let may_describe = |token: &DelegationTokenRecord| {
+        belongs_to(token, &principal)
             || access.may(
                 Operation::Describe,
                 Resource::delegation_token(&token.token_id),
@@ -174,7 +170,7 @@ pub(crate) fn describe(
     };
     let key = DelegationTokenKey::new(&config.secret);
     let tokens = image.security_and_quotas().delegation_tokens.values();
-    let tokens = tokens.filter(|token| is_wanted(token) && sees(token));
+    let tokens = tokens.filter(|token| matches_owners(token) && may_describe(token));
     request.reply(&DescribeDelegationTokenResponse {
         tokens: tokens
             .map(|token| describe_token(token, &key, request.version()))

@@ -18,21 +18,21 @@ pub(crate) fn describe_acls(
     request: &Request<'_>,
     requested: DescribeAclsRequest,
 ) -> Reply {
-    let refuse = |error: ErrorCode, why: String| {
+    let reject = |error: ErrorCode, message: String| {
         request.reply(&DescribeAclsResponse {
             error_code: error.code(),
-            error_message: Some(Text::from(why)),
+            error_message: Some(Text::from(message)),
             ..DescribeAclsResponse::default()
         })
     };
     if authorizer(&shared.config).is_none() {
-        return refuse(
+        return reject(
             ErrorCode::SecurityDisabled,
             "No Authorizer is configured.".to_owned(),
         );
     }
     if let Err(error) = request.check(Operation::Describe, Resource::CLUSTER) {
-        return refuse(error, "DESCRIBE on the cluster is not allowed.".to_owned());
+        return reject(error, "DESCRIBE on the cluster is not allowed.".to_owned());
     }
     let pattern = (
         requested.resource_type_filter,
@@ -41,7 +41,7 @@ pub(crate) fn describe_acls(
     let filter =
         match AclFilter::from_numbers(pattern, (requested.operation, requested.permission_type)) {
             Ok(filter) => filter,
-            Err(error) => return refuse(ErrorCode::InvalidRequest, error.to_string()),
+            Err(error) => return reject(ErrorCode::InvalidRequest, error.to_string()),
         };
     let filter = AclFilter {
         name: requested.resource_name_filter.as_deref(),
@@ -50,8 +50,8 @@ pub(crate) fn describe_acls(
         ..filter
     };
     let image = shared.image.load();
-    let known = &image.security_and_quotas().access_control_entries;
-    let patterns = filter.group_by_pattern(known.values().map(|entry| &**entry));
+    let acls = &image.security_and_quotas().access_control_entries;
+    let patterns = filter.group_by_pattern(acls.values().map(|entry| &**entry));
     let resources = patterns
         .into_iter()
         .map(
@@ -76,6 +76,3 @@ pub(crate) fn describe_acls(
         ..DescribeAclsResponse::default()
     })
 }
-// RENAME all refuse reject
-// RENAME all why message
-// RENAME all known acls

@@ -18,20 +18,20 @@ pub(crate) fn describe_client_quotas(
     request: &Request<'_>,
     body: DescribeClientQuotasRequest,
 ) -> Reply {
-    let refuse = |error: ErrorCode, why: &str| {
+    let reject = |error: ErrorCode, message: &str| {
         request.reply(&DescribeClientQuotasResponse {
             error_code: error.code(),
-            error_message: Some(why.into()),
+            error_message: Some(message.into()),
             entries: None,
             ..DescribeClientQuotasResponse::default()
         })
     };
     if let Err(error) = request.check(Operation::DescribeConfigs, Resource::CLUSTER) {
-        return refuse(error, error.name());
+        return reject(error, error.name());
     }
-    let filter = match filter(&body) {
+    let filter = match parse_filter(&body) {
         Ok(filter) => filter,
-        Err(error) => return refuse(error_code(&error), &error.to_string()),
+        Err(error) => return reject(error_code(&error), &error.to_string()),
     };
     let image = shared.image.load();
     let mut entries: Vec<EntryData> = Vec::new();
@@ -63,8 +63,7 @@ pub(crate) fn describe_client_quotas(
     })
 }
 
-// RENAME filter parse_filter
-fn filter(body: &DescribeClientQuotasRequest) -> Result<QuotaFilter, QuotaFilterError> {
+fn parse_filter(body: &DescribeClientQuotasRequest) -> Result<QuotaFilter, QuotaFilterError> {
     let mut filter = QuotaFilter::new(body.strict);
     for component in &body.components {
         let name = component.r#match.as_deref();
@@ -80,5 +79,3 @@ fn error_code(error: &QuotaFilterError) -> ErrorCode {
         _ => ErrorCode::InvalidRequest,
     }
 }
-// RENAME all refuse reject
-// RENAME all why message

@@ -30,24 +30,24 @@ pub(crate) fn describe_user_scram_credentials(
     }
     let image = shared.image.load();
     let credentials = &image.security_and_quotas().scram_credentials;
-    let mut known: BTreeMap<&str, Vec<CredentialInfo>> = BTreeMap::new();
+    let mut by_user: BTreeMap<&str, Vec<CredentialInfo>> = BTreeMap::new();
     for ((user, mechanism), record) in credentials.iter() {
-        known.entry(user).or_default().push(CredentialInfo {
+        by_user.entry(user).or_default().push(CredentialInfo {
             mechanism: *mechanism,
             iterations: record.iterations,
         });
     }
     // Number of times that each user occurs in the request.
-    let mut asked: BTreeMap<Text, usize> = BTreeMap::new();
+    let mut requested: BTreeMap<Text, usize> = BTreeMap::new();
     for user in body.users.into_iter().flatten() {
-        *asked.entry(user.name).or_default() += 1;
+        *requested.entry(user.name).or_default() += 1;
     }
-    if asked.is_empty() {
-        asked = known.keys().map(|user| ((*user).into(), 1)).collect();
+    if requested.is_empty() {
+        requested = by_user.keys().map(|user| ((*user).into(), 1)).collect();
     }
-    let results = asked.into_iter().map(|(user, times)| {
-        let (error, message) = match known.get(user.as_str()) {
-            _ if times > 1 => (
+    let results = requested.into_iter().map(|(user, occurrences)| {
+        let (error, message) = match by_user.get(user.as_str()) {
+            _ if occurrences > 1 => (
                 ErrorCode::DuplicateResource,
                 "Cannot describe SCRAM credentials for the same user twice in a single request: ",
             ),
@@ -75,6 +75,3 @@ pub(crate) fn describe_user_scram_credentials(
         ..DescribeUserScramCredentialsResponse::default()
     })
 }
-// RENAME all known by_user
-// RENAME all asked requested
-// RENAME all times occurrences

@@ -11,7 +11,7 @@ use types::{TopicName, TopicPartition};
 
 use super::TransactionCoordinator;
 use super::convert::{
-    CoordinatorResult, error_code_for_version, may_commit_offsets, outcome_of, producer,
+    CoordinatorResult, authorize_offset_commit, error_code_for_version, flatten_result, producer,
 };
 use crate::api::request::Request;
 use crate::coordinator::partition_of;
@@ -28,7 +28,7 @@ pub(crate) fn add_offsets_to_txn(
 ) -> Reply {
     let version = request.version();
 
-    if let Err(error) = may_commit_offsets(request, &body.transactional_id, &body.group_id) {
+    if let Err(error) = authorize_offset_commit(request, &body.transactional_id, &body.group_id) {
         return request.reply(&failed(version, error));
     }
     let image = shared.image.load();
@@ -58,13 +58,15 @@ pub(crate) fn add_offsets_to_txn(
         request.to,
         &body.transactional_id,
         |transactions, ticket, step| transactions.add_partitions(ticket, add, step),
-        move |answer| response(version, answer),
+        move |result| build_response(version, result),
     )
 }
 
-// RENAME response build_response
-fn response(version: i16, answer: CoordinatorResult) -> AddOffsetsToTxnResponse {
-    failed(version, outcome_of(answer).err().unwrap_or(ErrorCode::None))
+fn build_response(version: i16, result: CoordinatorResult) -> AddOffsetsToTxnResponse {
+    failed(
+        version,
+        flatten_result(result).err().unwrap_or(ErrorCode::None),
+    )
 }
 
 fn failed(version: i16, error: ErrorCode) -> AddOffsetsToTxnResponse {
@@ -73,4 +75,3 @@ fn failed(version: i16, error: ErrorCode) -> AddOffsetsToTxnResponse {
         ..AddOffsetsToTxnResponse::default()
     }
 }
-// RENAME all answer result

@@ -17,9 +17,11 @@ use transaction_core::{AddPartitions, TransactionVersion, VerifyPartitions};
 use types::{PartitionIndex, TopicName, TopicPartition};
 
 use super::TransactionCoordinator;
-use super::convert::{CoordinatorResult, error_code_for_version, outcome_of, partition, producer};
+use super::convert::{
+    CoordinatorResult, error_code_for_version, flatten_result, partition, producer,
+};
 use crate::api::access::{Operation, Resource, Topics};
-use crate::api::parts::Parts;
+use crate::api::parts::ResponseParts;
 use crate::api::request::Request;
 
 /// First version that supports PRODUCER_FENCED.
@@ -27,8 +29,6 @@ const FENCED_VERSION: i16 = 2;
 /// First version that is sent by brokers and supports multiple transactions.
 const BATCHED_VERSION: i16 = 4;
 
-// RENAME local asked partitions
-// RENAME local answer coordinator_result
 pub(crate) fn add_partitions_to_txn(
     shared: &Shared,
     txn_coordinator: &TransactionCoordinator,
@@ -58,26 +58,32 @@ pub(crate) fn add_partitions_to_txn(
             transactional_id: transaction.transactional_id.detached(),
             ..AddPartitionsToTxnResult::default()
         });
-    let results = Parts::new(results.collect());
+    let results = ResponseParts::new(results.collect());
     let image = shared.image.load();
     let mut reply = Reply::Later;
-    for (place, transaction) in transactions.iter().enumerate() {
+    for (index, transaction) in transactions.iter().enumerate() {
         let results = results.clone();
-        let asked = requested_partitions(transaction);
+        let partitions = requested_partitions(transaction);
         let respond = move |topic_results| {
-            let results = results.complete(place, |result| result.topic_results = topic_results)?;
-            Some(response(version, results))
+            let results = results.complete(index, |result| result.topic_results = topic_results)?;
+            Some(build_response(version, results))
         };
-        let refused = validation_errors(request, &image, transaction, &asked);
-        if let Some(refused) = refused {
-            if let Some(response) = respond(results_by_topic(&asked, &refused)) {
+        let errors = validation_errors(request, &image, transaction, &partitions);
+        if let Some(errors) = errors {
+            if let Some(response) = respond(results_by_topic(&partitions, &errors)) {
                 reply = request.reply(&response);
             }
             continue;
         }
-        reply = submit_to_coordinator(txn_coordinator, cx, request, transaction, move |answer| {
-            respond(results_of(version, &asked, answer))
-        });
+        reply = submit_to_coordinator(
+            txn_coordinator,
+            cx,
+            request,
+            transaction,
+            move |coordinator_result| {
+                respond(to_topic_results(version, &partitions, coordinator_result))
+            },
+        );
     }
     reply
 }
@@ -171,14 +177,18 @@ fn validation_errors(
     if id.is_empty() {
         return all(ErrorCode::InvalidRequest);
     }
-    let find = |asked: &TopicPartition| {
-        topics.with_partition(asked.topic.as_str(), asked.partition, Operation::Write)
+    let find = |partition: &TopicPartition| {
+        topics.with_partition(
+            partition.topic.as_str(),
+            partition.partition,
+            Operation::Write,
+        )
     };
-    let found: Vec<_> = requested.iter().map(find).collect();
-    if found.iter().all(Result::is_ok) {
+    let lookups: Vec<_> = requested.iter().map(find).collect();
+    if lookups.iter().all(Result::is_ok) {
         return None;
     }
-    let codes = found.into_iter();
+    let codes = lookups.into_iter();
     Some(
         codes
             .map(|it| it.err().unwrap_or(ErrorCode::OperationNotAttempted))
@@ -186,15 +196,14 @@ fn validation_errors(
     )
 }
 
-// RENAME results_of to_topic_results
-fn results_of(
+fn to_topic_results(
     version: i16,
     requested: &[TopicPartition],
-    answer: CoordinatorResult,
+    result: CoordinatorResult,
 ) -> Vec<AddPartitionsToTxnTopicResult> {
-    let codes = match outcome_of(answer) {
+    let codes = match flatten_result(result) {
         Ok(granted) => {
-            let code = |asked| match granted.missing.contains(asked) {
+            let code = |partition| match granted.missing.contains(partition) {
                 true => ErrorCode::TransactionAbortable.code(),
                 false => ErrorCode::None.code(),
             };
@@ -202,32 +211,34 @@ fn results_of(
         }
         Err(error) => vec![error_code_for_version(version, FENCED_VERSION, error); requested.len()],
     };
-    by_topic(requested, codes)
+    group_by_topic(requested, codes)
 }
 
 fn results_by_topic(
     requested: &[TopicPartition],
     codes: &[ErrorCode],
 ) -> Vec<AddPartitionsToTxnTopicResult> {
-    by_topic(requested, codes.iter().map(|code| code.code()).collect())
+    group_by_topic(requested, codes.iter().map(|code| code.code()).collect())
 }
 
 /// Groups the results by topic. The partitions of a topic are adjacent, as in the request.
-// RENAME by_topic group_by_topic
-fn by_topic(requested: &[TopicPartition], codes: Vec<i16>) -> Vec<AddPartitionsToTxnTopicResult> {
+fn group_by_topic(
+    requested: &[TopicPartition],
+    codes: Vec<i16>,
+) -> Vec<AddPartitionsToTxnTopicResult> {
     let mut topics: Vec<AddPartitionsToTxnTopicResult> = Vec::new();
-    for (asked, partition_error_code) in requested.iter().zip(codes) {
-        let PartitionIndex(partition_index) = asked.partition;
+    for (partition, partition_error_code) in requested.iter().zip(codes) {
+        let PartitionIndex(partition_index) = partition.partition;
         let result = AddPartitionsToTxnPartitionResult {
             partition_index,
             partition_error_code,
         };
         match topics.last_mut() {
-            Some(topic) if &*topic.name == asked.topic.as_str() => {
+            Some(topic) if &*topic.name == partition.topic.as_str() => {
                 topic.results_by_partition.push(result);
             }
             _ => topics.push(AddPartitionsToTxnTopicResult {
-                name: Text::from(asked.topic.as_str()),
+                name: Text::from(partition.topic.as_str()),
                 results_by_partition: vec![result],
             }),
         }
@@ -235,8 +246,10 @@ fn by_topic(requested: &[TopicPartition], codes: Vec<i16>) -> Vec<AddPartitionsT
     topics
 }
 
-// RENAME response build_response
-fn response(version: i16, results: Vec<AddPartitionsToTxnResult>) -> AddPartitionsToTxnResponse {
+fn build_response(
+    version: i16,
+    results: Vec<AddPartitionsToTxnResult>,
+) -> AddPartitionsToTxnResponse {
     if version >= BATCHED_VERSION {
         return AddPartitionsToTxnResponse {
             results_by_transaction: results,
@@ -249,8 +262,3 @@ fn response(version: i16, results: Vec<AddPartitionsToTxnResult>) -> AddPartitio
         ..AddPartitionsToTxnResponse::default()
     }
 }
-// RENAME all answer result
-// RENAME all place index
-// RENAME all asked partition
-// RENAME all refused errors
-// RENAME all found lookups

@@ -13,32 +13,30 @@ use crate::api::request::Request;
 
 /// Returns the error message for clients and the log. `old_broker` is a broker that lacks
 /// transaction support.
-pub(crate) fn unavailable_message(without: BrokerId) -> String {
+pub(crate) fn unavailable_message(old_broker: BrokerId) -> String {
     format!(
-        "transactions are off while broker {without} runs a release without them: upgrade it, or \
-         unregister it if it is gone"
+        "transactions are off while broker {old_broker} runs a release without them: upgrade it, \
+         or unregister it if it is gone"
     )
 }
 
 /// Checks that every broker supports transactions. The error code is one that all clients treat as
 /// fatal.
-// RENAME check check_transaction_support
-pub(crate) fn check(
+pub(crate) fn check_transaction_support(
     shared: &Shared,
     rejected_transactions: &RejectedTransactions,
     request: &Request<'_>,
     id: &str,
 ) -> Result<(), ErrorCode> {
     let image = shared.image.load();
-    image.transaction_version().map(drop).map_err(|without| {
-        log_rejection(rejected_transactions, request, id, without);
+    image.transaction_version().map(drop).map_err(|old_broker| {
+        log_rejection(rejected_transactions, request, id, old_broker);
         ErrorCode::TransactionalIdAuthorizationFailed
     })
 }
 
 /// Maximum number of transactional IDs that are logged.
-// RENAME LOGGED_MAX LOGGED_IDS_MAX
-const LOGGED_MAX: usize = 1000;
+const LOGGED_IDS_MAX: usize = 1000;
 /// Maximum number of characters logged per transactional ID.
 const ID_CHARS_MAX: usize = 100;
 /// First FindCoordinator version whose clients report the message of any error. Clients that use
@@ -74,9 +72,9 @@ impl RejectedTransactions {
     fn record(&self, id: &str) -> LogEntry {
         let id: String = id.chars().take(ID_CHARS_MAX).collect();
         let mut logged = locked(&self.logged);
-        if logged.len() >= LOGGED_MAX || !logged.insert(id.clone()) {
+        if logged.len() >= LOGGED_IDS_MAX || !logged.insert(id.clone()) {
             LogEntry::None
-        } else if logged.len() == LOGGED_MAX {
+        } else if logged.len() == LOGGED_IDS_MAX {
             LogEntry::LastId(id)
         } else {
             LogEntry::Id(id)
@@ -91,9 +89,9 @@ fn log_rejection(
     id: &str,
     old_broker: BrokerId,
 ) {
-    let news = rejected_transactions.record(id);
-    let is_last = matches!(news, LogEntry::LastId(_));
-    if let LogEntry::Id(id) | LogEntry::LastId(id) = news {
+    let entry = rejected_transactions.record(id);
+    let is_last = matches!(entry, LogEntry::LastId(_));
+    if let LogEntry::Id(id) | LogEntry::LastId(id) = entry {
         let client = request.client_id.as_deref().unwrap_or_default();
         let host = &*request.from.host;
         tracing::warn!(
@@ -106,7 +104,7 @@ fn log_rejection(
         );
     }
     if is_last {
-        tracing::warn!("rejected {LOGGED_MAX} transactional ids; further ones are not logged");
+        tracing::warn!("rejected {LOGGED_IDS_MAX} transactional ids; further ones are not logged");
     }
 }
 
@@ -116,20 +114,16 @@ mod tests {
 
     #[test]
     fn each_transactional_id_is_logged_once_up_to_limit() {
-        let refused = RejectedTransactions::default();
-        assert_eq!(refused.record("orders"), LogEntry::Id("orders".into()));
-        assert_eq!(refused.record("orders"), LogEntry::None);
+        let rejected = RejectedTransactions::default();
+        assert_eq!(rejected.record("orders"), LogEntry::Id("orders".into()));
+        assert_eq!(rejected.record("orders"), LogEntry::None);
         let long = "x".repeat(30_000);
-        let cut = "x".repeat(ID_CHARS_MAX);
-        assert_eq!(refused.record(&long), LogEntry::Id(cut));
-        for n in 2..LOGGED_MAX - 1 {
-            assert_eq!(refused.record(&n.to_string()), LogEntry::Id(n.to_string()));
+        let truncated = "x".repeat(ID_CHARS_MAX);
+        assert_eq!(rejected.record(&long), LogEntry::Id(truncated));
+        for n in 2..LOGGED_IDS_MAX - 1 {
+            assert_eq!(rejected.record(&n.to_string()), LogEntry::Id(n.to_string()));
         }
-        assert_eq!(refused.record("last"), LogEntry::LastId("last".into()));
-        assert_eq!(refused.record("one more"), LogEntry::None);
+        assert_eq!(rejected.record("last"), LogEntry::LastId("last".into()));
+        assert_eq!(rejected.record("one more"), LogEntry::None);
     }
 }
-// RENAME all without old_broker
-// RENAME all news entry
-// RENAME all refused rejected
-// RENAME all cut truncated

@@ -28,8 +28,7 @@ pub(super) fn partition(topic: &TopicName, index: i32) -> TopicPartition {
 }
 
 /// Checks that the client may commit a group's offsets in its transaction.
-// RENAME may_commit_offsets authorize_offset_commit
-pub(super) fn may_commit_offsets(
+pub(super) fn authorize_offset_commit(
     request: &Request<'_>,
     transactional_id: &str,
     group_id: &str,
@@ -40,19 +39,18 @@ pub(super) fn may_commit_offsets(
 }
 
 /// Flattens a coordinator's result and maps failures to error codes.
-// RENAME outcome_of flatten_result
-pub(super) fn outcome_of(answer: CoordinatorResult) -> Result<TransactionSuccess, ErrorCode> {
-    let answer = answer.map_err(Unavailable::error_code)?;
-    answer.map_err(error_map::transaction_error)
+pub(super) fn flatten_result(result: CoordinatorResult) -> Result<TransactionSuccess, ErrorCode> {
+    let result = result.map_err(Unavailable::error_code)?;
+    result.map_err(error_map::transaction_error)
 }
 
 /// Returns the code for `error`, replacing PRODUCER_FENCED with INVALID_PRODUCER_EPOCH in versions
 /// below `fenced_version`.
-pub(super) fn error_code_for_version(version: i16, since: i16, error: ErrorCode) -> i16 {
+pub(super) fn error_code_for_version(version: i16, fenced_version: i16, error: ErrorCode) -> i16 {
     match error {
-        ErrorCode::ProducerFenced if version < since => ErrorCode::InvalidProducerEpoch.code(),
+        ErrorCode::ProducerFenced if version < fenced_version => {
+            ErrorCode::InvalidProducerEpoch.code()
+        }
         error => error.code(),
     }
 }
-// RENAME all answer result
-// RENAME all since fenced_version

@@ -25,21 +25,21 @@ pub(crate) fn describe_producers(
 ) -> Reply {
     let image = shared.image.load();
     let topics = body.topics.iter().map(|topic| {
-        let is_name = TopicName::new(&topic.name).is_ok();
+        let is_valid_name = TopicName::new(&topic.name).is_ok();
         let partitions = topic.partition_indexes.iter().map(|&partition_index| {
             let index = PartitionIndex(partition_index);
             let topics = request.topics(&image);
-            let found = match topics.with_partition(&topic.name, index, Operation::Read) {
-                Ok(known) => producers_of(replicas, known.id, index),
-                Err(_) if !is_name => Err(ErrorCode::InvalidTopicException),
+            let producers = match topics.with_partition(&topic.name, index, Operation::Read) {
+                Ok(resolved) => active_producers(replicas, resolved.id, index),
+                Err(_) if !is_valid_name => Err(ErrorCode::InvalidTopicException),
                 Err(error) => Err(error),
             };
-            let error = found.as_ref().err().copied();
+            let error = producers.as_ref().err().copied();
             PartitionResponse {
                 partition_index,
                 error_code: error.unwrap_or(ErrorCode::None).code(),
-                error_message: error.map(|error| Text::from(message(error))),
-                active_producers: found.unwrap_or_default(),
+                error_message: error.map(|error| Text::from(error_message(error))),
+                active_producers: producers.unwrap_or_default(),
             }
         });
         TopicResponse {
@@ -54,8 +54,7 @@ pub(crate) fn describe_producers(
     })
 }
 
-// RENAME producers_of active_producers
-fn producers_of(
+fn active_producers(
     replicas: &Replicas,
     topic: TopicId,
     index: PartitionIndex,
@@ -83,8 +82,7 @@ fn producers_of(
     Ok(states.collect())
 }
 
-// RENAME message error_message
-fn message(error: ErrorCode) -> &'static str {
+fn error_message(error: ErrorCode) -> &'static str {
     match error {
         ErrorCode::InvalidTopicException => "The topic name is invalid.",
         ErrorCode::NotLeaderOrFollower => "This broker has no replica of the partition.",
@@ -101,11 +99,8 @@ mod tests {
     #[test]
     fn denied_request_reports_authorization_failure() {
         assert_eq!(
-            message(ErrorCode::TopicAuthorizationFailed),
+            error_message(ErrorCode::TopicAuthorizationFailed),
             "Topic authorization failed."
         );
     }
 }
-// RENAME all is_name is_valid_name
-// RENAME all found producers
-// RENAME all known resolved

@@ -29,7 +29,7 @@ pub(crate) fn describe_transactions(
     let filter = (!is_unfiltered).then_some(access);
     let ids = body.transactional_ids.iter();
     let transaction_states = ids.map(|id| {
-        let seen = match is_unfiltered && *id == UNFILTERED {
+        let result = match is_unfiltered && *id == UNFILTERED {
             true => Ok(TransactionState {
                 transaction_state: Text::from(UNFILTERED),
                 ..TransactionState::default()
@@ -38,7 +38,7 @@ pub(crate) fn describe_transactions(
         };
         TransactionState {
             transactional_id: id.clone(),
-            ..seen.unwrap_or_else(|error| TransactionState {
+            ..result.unwrap_or_else(|error| TransactionState {
                 error_code: error.code(),
                 ..TransactionState::default()
             })
@@ -62,12 +62,12 @@ fn describe_by_id(
     if id.is_empty() {
         return Err(ErrorCode::InvalidRequest);
     }
-    let seen = txn_coordinator.read(id, |transactions| {
-        let found = transactions.get(id);
-        found.map(|transaction| describe(filter, transaction))
+    let result = txn_coordinator.read(id, |transactions| {
+        let entry = transactions.get(id);
+        entry.map(|transaction| describe(filter, transaction))
     });
-    let found = seen.map_err(Unavailable::error_code)?;
-    found.ok_or(ErrorCode::TransactionalIdNotFound)
+    let entry = result.map_err(Unavailable::error_code)?;
+    entry.ok_or(ErrorCode::TransactionalIdNotFound)
 }
 
 fn describe(filter: Option<Access<'_>>, transaction: &Transaction) -> TransactionState {
@@ -103,5 +103,3 @@ fn describe(filter: Option<Access<'_>>, transaction: &Transaction) -> Transactio
         topics,
     }
 }
-// RENAME all seen result
-// RENAME all found entry

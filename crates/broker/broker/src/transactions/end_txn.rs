@@ -8,7 +8,7 @@ use replicas::runtime::context::Context;
 use transaction_core::{EndTransaction, TransactionVersion};
 
 use super::TransactionCoordinator;
-use super::convert::{CoordinatorResult, error_code_for_version, outcome_of, producer};
+use super::convert::{CoordinatorResult, error_code_for_version, flatten_result, producer};
 use crate::api::access::{Operation, Resource};
 use crate::api::request::Request;
 
@@ -50,13 +50,12 @@ pub(crate) fn end_txn(
         request.to,
         &body.transactional_id,
         |transactions, ticket, step| transactions.end(ticket, &end, step),
-        move |answer| response(version, answer),
+        move |result| build_response(version, result),
     )
 }
 
-// RENAME response build_response
-fn response(version: i16, answer: CoordinatorResult) -> EndTxnResponse {
-    match outcome_of(answer) {
+fn build_response(version: i16, result: CoordinatorResult) -> EndTxnResponse {
+    match flatten_result(result) {
         Ok(granted) => EndTxnResponse {
             producer_id: granted.producer.id.0,
             producer_epoch: granted.producer.epoch.0,
@@ -68,4 +67,3 @@ fn response(version: i16, answer: CoordinatorResult) -> EndTxnResponse {
         },
     }
 }
-// RENAME all answer result

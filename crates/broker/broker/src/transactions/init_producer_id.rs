@@ -26,13 +26,15 @@ pub(crate) fn init_producer_id(
         return request.reply(&failed(error.code()));
     }
     let expected = producer(body.producer_id, body.producer_epoch);
-    let is_half = (expected.id == Producer::NONE.id) != (expected.epoch == Producer::NONE.epoch);
+    let is_partially_set =
+        (expected.id == Producer::NONE.id) != (expected.epoch == Producer::NONE.epoch);
     let id = body.transactional_id.as_deref();
-    if is_half || id.is_some_and(str::is_empty) {
+    if is_partially_set || id.is_some_and(str::is_empty) {
         return request.reply(&failed(ErrorCode::InvalidRequest.code()));
     }
     if let Some(id) = id
-        && let Err(error) = availability::check(shared, rejected_transactions, request, id)
+        && let Err(error) =
+            availability::check_transaction_support(shared, rejected_transactions, request, id)
     {
         return request.reply(&failed(error.code()));
     }
@@ -70,4 +72,3 @@ fn authorize(
     }
     access.check(Operation::IdempotentWrite, Resource::CLUSTER)
 }
-// RENAME all is_half is_partially_set

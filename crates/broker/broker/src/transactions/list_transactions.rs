@@ -30,12 +30,12 @@ pub(crate) fn list_transactions(
 ) -> Reply {
     let pattern = match body.transactional_id_pattern.as_deref() {
         None | Some("") => None,
-        Some(pattern) => match compile(pattern) {
+        Some(pattern) => match compile_pattern(pattern) {
             Some(pattern) => Some(pattern),
-            None => return request.reply(&failed(ErrorCode::InvalidRegularExpression)),
+            None => return request.reply(&error_response(ErrorCode::InvalidRegularExpression)),
         },
     };
-    let passes = |id: &TransactionalId, transaction: &Transaction| {
+    let matches = |id: &TransactionalId, transaction: &Transaction| {
         matches_filters(&body, transaction, cx.now.wall)
             && pattern
                 .as_ref()
@@ -44,17 +44,17 @@ pub(crate) fn list_transactions(
     let image = shared.image.load();
     let access = request.access(&image);
     let is_unfiltered = unfiltered::is_granted(access, &body.state_filters);
-    let may_see = |id: &TransactionalId| {
+    let may_describe = |id: &TransactionalId| {
         let id = Resource::transactional_id(id.as_str());
         is_unfiltered || access.may(Operation::Describe, id)
     };
     let mut transaction_states = Vec::new();
     let mut coverage = Vec::new();
-    let seen = txn_coordinator.read_all_with_leadership(|leadership, transactions| {
+    let result = txn_coordinator.read_all_with_leadership(|leadership, transactions| {
         coverage.extend(is_unfiltered.then(|| unfiltered::coverage(leadership)));
-        let wanted = transactions.iter();
-        let wanted = wanted.filter(|(id, it)| passes(id, it) && may_see(id));
-        transaction_states.extend(wanted.map(|(id, transaction)| TransactionState {
+        let matching = transactions.iter();
+        let matching = matching.filter(|(id, it)| matches(id, it) && may_describe(id));
+        transaction_states.extend(matching.map(|(id, transaction)| TransactionState {
             transactional_id: Text::from(id.as_str()),
             producer_id: transaction.producer.id.0,
             transaction_state: Text::from(transaction.state.name()),
@@ -62,19 +62,18 @@ pub(crate) fn list_transactions(
     });
     let unknown = body.state_filters.iter();
     let unknown = unknown.filter(|name| !State::is_name(name));
-    request.reply(&match seen {
+    request.reply(&match result {
         Ok(()) => ListTransactionsResponse {
             unknown_state_filters: unknown.cloned().chain(coverage).collect(),
             transaction_states,
             ..ListTransactionsResponse::default()
         },
-        Err(error) => failed(error.error_code()),
+        Err(error) => error_response(error.error_code()),
     })
 }
 
 /// Compiles a pattern that must match the entire transactional ID.
-// RENAME compile compile_pattern
-fn compile(pattern: &str) -> Option<Regex> {
+fn compile_pattern(pattern: &str) -> Option<Regex> {
     let build = |pattern: &str| {
         let mut builder = RegexBuilder::new(pattern);
         builder.size_limit(PATTERN_BYTES_MAX).build().ok()
@@ -98,8 +97,7 @@ fn matches_filters(
         && (filter.duration_filter < 0 || duration > filter.duration_filter)
 }
 
-// RENAME failed error_response
-fn failed(error: ErrorCode) -> ListTransactionsResponse {
+fn error_response(error: ErrorCode) -> ListTransactionsResponse {
     ListTransactionsResponse {
         error_code: error.code(),
         ..ListTransactionsResponse::default()
@@ -112,24 +110,20 @@ mod tests {
 
     #[test]
     fn pattern_matches_entire_transactional_id() {
-        let pattern = compile("pay|orders-[0-9]+").expect("a pattern");
+        let pattern = compile_pattern("pay|orders-[0-9]+").expect("a pattern");
         assert!(pattern.is_match("pay"));
         assert!(pattern.is_match("orders-12"));
         assert!(!pattern.is_match("payments"));
-        assert!(compile("(").is_none());
+        assert!(compile_pattern("(").is_none());
         assert!(
-            compile("(a{1000}){1000}").is_none(),
+            compile_pattern("(a{1000}){1000}").is_none(),
             "the pattern exceeds the size limit"
         );
     }
 
     #[test]
     fn pattern_with_unbalanced_parentheses_is_rejected() {
-        assert!(compile("a)|(b").is_none());
-        assert!(compile("(a)|(b)").is_some());
+        assert!(compile_pattern("a)|(b").is_none());
+        assert!(compile_pattern("(a)|(b)").is_some());
     }
 }
-// RENAME all passes matches
-// RENAME all may_see may_describe
-// RENAME all seen result
-// RENAME all wanted matching

@@ -53,12 +53,12 @@ impl MarkerSender {
             });
         let image = self.shared.image.load_full();
         let mut by_leader: BTreeMap<BrokerId, Vec<PendingMarker>> = BTreeMap::new();
-        let mut known: Vec<(Leadership, MarkerResult)> = Vec::new();
+        let mut local_results: Vec<(Leadership, MarkerResult)> = Vec::new();
         for (leadership, marker) in markers {
             let mut partitions: BTreeMap<BrokerId, Vec<TopicPartition>> = BTreeMap::new();
             let mut outcomes = Vec::new();
             for partition in &marker.partitions {
-                match leader(&image, partition) {
+                match find_leader(&image, partition) {
                     Ok(leader) => partitions
                         .entry(leader)
                         .or_default()
@@ -67,7 +67,7 @@ impl MarkerSender {
                 }
             }
             if !outcomes.is_empty() {
-                known.push((leadership, result(&marker, outcomes)));
+                local_results.push((leadership, marker_result(&marker, outcomes)));
             }
             for (leader, partitions) in partitions {
                 let marker = Marker {
@@ -80,7 +80,7 @@ impl MarkerSender {
                     .push((leadership, marker));
             }
         }
-        self.report_results(cx, known);
+        self.report_results(cx, local_results);
         for (leader, markers) in by_leader {
             self.send_to_leader(cx, &image, leader, markers);
         }
@@ -93,10 +93,10 @@ impl MarkerSender {
         leader: BrokerId,
         markers: Vec<PendingMarker>,
     ) {
-        let patience = self.shared.config.request_timeout;
+        let timeout = self.shared.config.request_timeout;
         let target = self
             .shared
-            .broker_target(image, leader, LANE_MARKERS, patience);
+            .broker_target(image, leader, LANE_MARKERS, timeout);
         let Some(target) = target else {
             return self.on_response(cx, markers, Err(CallError::Refused));
         };
@@ -104,8 +104,8 @@ impl MarkerSender {
             markers: markers.iter().map(wire_marker).collect(),
         };
         self.calls
-            .send(cx, target, request, move |this, cx, answer| {
-                this.on_response(cx, markers, answer);
+            .send(cx, target, request, move |this, cx, response| {
+                this.on_response(cx, markers, response);
             });
     }
 
@@ -115,7 +115,7 @@ impl MarkerSender {
         markers: Vec<PendingMarker>,
         call_result: Result<WriteTxnMarkersResponse, CallError>,
     ) {
-        let errors = call_result.map(errors).unwrap_or_default();
+        let errors = call_result.map(collect_errors).unwrap_or_default();
         let results = markers.into_iter().map(|(leadership, marker)| {
             let partitions = marker.partitions.iter();
             let outcomes = partitions.map(|partition| {
@@ -124,13 +124,13 @@ impl MarkerSender {
                     *it.topic == *partition.topic.as_str() && it.partition == partition.partition.0
                 });
                 let outcome = match error {
-                    Some(error) => outcome(&marker, partition, error.code),
+                    Some(error) => marker_outcome(&marker, partition, error.code),
                     None => MarkerOutcome::Retry,
                 };
                 (partition.clone(), outcome)
             });
             let outcomes = outcomes.collect();
-            (leadership, result(&marker, outcomes))
+            (leadership, marker_result(&marker, outcomes))
         });
         self.report_results(cx, results.collect());
     }
@@ -144,7 +144,7 @@ impl MarkerSender {
         for (leadership, results) in by_leadership {
             self.txn_coordinator
                 .write_in_epoch(cx, leadership, |transactions, step| {
-                    transactions.markers_written(&results, step);
+                    transactions.on_marker_results(&results, step);
                 });
         }
     }
@@ -152,13 +152,12 @@ impl MarkerSender {
 
 /// Returns the partition's leader, or else the marker's outcome: a deleted partition needs no
 /// marker, and one without a leader is retried.
-// RENAME leader find_leader
-fn leader(image: &Image, partition: &TopicPartition) -> Result<BrokerId, MarkerOutcome> {
+fn find_leader(image: &Image, partition: &TopicPartition) -> Result<BrokerId, MarkerOutcome> {
     let topic = image.topic(partition.topic.as_str());
-    let found = topic.and_then(|topic| topic.partition(partition.partition));
-    let found = found.ok_or(MarkerOutcome::Written)?;
-    match found.has_leader() {
-        true => Ok(found.leader),
+    let registration = topic.and_then(|topic| topic.partition(partition.partition));
+    let registration = registration.ok_or(MarkerOutcome::Written)?;
+    match registration.has_leader() {
+        true => Ok(registration.leader),
         false => Err(MarkerOutcome::Retry),
     }
 }
@@ -195,14 +194,13 @@ struct PartitionError {
     code: i16,
 }
 
-// RENAME errors collect_errors
-fn errors(response: WriteTxnMarkersResponse) -> Errors {
+fn collect_errors(response: WriteTxnMarkersResponse) -> Errors {
     let mut errors = Errors::new();
     for marker in response.markers {
-        let of_producer = errors.entry(marker.producer_id).or_default();
+        let producer_errors = errors.entry(marker.producer_id).or_default();
         for topic in marker.topics {
             let partitions = topic.partitions.iter();
-            of_producer.extend(partitions.map(|partition| PartitionError {
+            producer_errors.extend(partitions.map(|partition| PartitionError {
                 topic: topic.name.clone(),
                 partition: partition.partition_index,
                 code: partition.error_code,
@@ -212,8 +210,7 @@ fn errors(response: WriteTxnMarkersResponse) -> Errors {
     errors
 }
 
-// RENAME outcome marker_outcome
-fn outcome(marker: &Marker, partition: &TopicPartition, error: i16) -> MarkerOutcome {
+fn marker_outcome(marker: &Marker, partition: &TopicPartition, error: i16) -> MarkerOutcome {
     match ErrorCode::from_code(error) {
         Some(ErrorCode::None) => MarkerOutcome::Written,
         // A newer producer epoch has written to the partition, so no open transaction is left for
@@ -229,16 +226,10 @@ fn outcome(marker: &Marker, partition: &TopicPartition, error: i16) -> MarkerOut
     }
 }
 
-// RENAME result marker_result
-fn result(marker: &Marker, outcomes: Vec<(TopicPartition, MarkerOutcome)>) -> MarkerResult {
+fn marker_result(marker: &Marker, outcomes: Vec<(TopicPartition, MarkerOutcome)>) -> MarkerResult {
     MarkerResult {
         id: marker.id.clone(),
         producer: marker.producer,
         outcomes,
     }
 }
-// RENAME all known local_results
-// RENAME all patience timeout
-// RENAME all answer response
-// RENAME all found registration
-// RENAME all of_producer producer_errors

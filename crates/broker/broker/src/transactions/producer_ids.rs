@@ -21,7 +21,7 @@ use transaction_core::{InitProducer, Producer};
 use types::{BrokerEpoch, BrokerId, ProducerEpoch, ProducerId};
 
 use super::TransactionCoordinator;
-use super::convert::{error_code_for_version, outcome_of};
+use super::convert::{error_code_for_version, flatten_result};
 
 /// First version that supports PRODUCER_FENCED.
 const FENCED_VERSION: i16 = 4;
@@ -110,8 +110,7 @@ impl ProducerIdAllocator {
     }
 
     /// Drops the waiting requests of a closed connection.
-    // RENAME forget remove_connection
-    pub(crate) fn forget(&self, connection: ConnectionId) {
+    pub(crate) fn remove_connection(&self, connection: ConnectionId) {
         let mut state = locked(&self.ids.state);
         state
             .waiting
@@ -123,7 +122,7 @@ impl ProducerIdAllocator {
         if self.ids.has_next() {
             self.init_with_ids(cx, request)
         } else {
-            self.wait(cx, request)
+            self.wait_for_block(cx, request)
         }
     }
 
@@ -134,7 +133,7 @@ impl ProducerIdAllocator {
             let epoch = ProducerEpoch(0);
             return match self.ids.next() {
                 Some(id) => to.reply(&success_response(Producer { id, epoch })),
-                None => self.wait(cx, InitProducerId { to, transactional }),
+                None => self.wait_for_block(cx, InitProducerId { to, transactional }),
             };
         };
         let key = init.id.clone();
@@ -143,7 +142,7 @@ impl ProducerIdAllocator {
             to,
             key.as_str(),
             |transactions, ticket, step| transactions.init_producer(ticket, init, step),
-            move |answer| match outcome_of(answer) {
+            move |result| match flatten_result(result) {
                 Ok(granted) => success_response(granted.producer),
                 Err(error) => failed(error_code_for_version(to.version, FENCED_VERSION, error)),
             },
@@ -151,8 +150,7 @@ impl ProducerIdAllocator {
     }
 
     /// Queues a request until the next block arrives.
-    // RENAME wait wait_for_block
-    fn wait(&self, cx: &mut Context<'_>, request: InitProducerId) -> Reply {
+    fn wait_for_block(&self, cx: &mut Context<'_>, request: InitProducerId) -> Reply {
         locked(&self.ids.state).waiting.push_back(request);
         self.request_block(cx);
         Reply::Later
@@ -160,8 +158,8 @@ impl ProducerIdAllocator {
 
     /// Requests a new block if a coordinator has run out of IDs.
     pub(crate) fn refill(&self, cx: &mut Context<'_>) {
-        let missed = std::mem::take(&mut locked(&self.ids.state).needs_refill);
-        if missed && !self.ids.has_next() {
+        let needs_refill = std::mem::take(&mut locked(&self.ids.state).needs_refill);
+        if needs_refill && !self.ids.has_next() {
             self.request_block(cx);
         }
     }
@@ -182,8 +180,8 @@ impl ProducerIdAllocator {
         };
         let to = self.shared.controllers.update_request_target();
         let controller = to.node;
-        self.calls.send(cx, to, request, move |this, cx, answer| {
-            this.on_block(cx, controller, answer);
+        self.calls.send(cx, to, request, move |this, cx, result| {
+            this.on_block(cx, controller, result);
         });
     }
 
@@ -240,5 +238,3 @@ pub(super) fn failed(error_code: i16) -> InitProducerIdResponse {
         ..InitProducerIdResponse::default()
     }
 }
-// RENAME all answer result
-// RENAME all missed needs_refill

@@ -66,7 +66,7 @@ impl StoredShard for Transactions {
         }
         let key = TransactionLogKey::decode(&mut reader, 0)?;
         let value = value.map(decode_value::<TransactionLogValue>).transpose()?;
-        let value = match value.map(transaction) {
+        let value = match value.map(decode_transaction) {
             Some(None) => return Ok(None),
             value => value.flatten(),
         };
@@ -122,8 +122,7 @@ fn wire_value(transaction: &Transaction, has_tags: bool) -> TransactionLogValue 
 }
 
 /// Converts a stored value. Returns `None` if its state code is unknown.
-// RENAME transaction decode_transaction
-fn transaction(value: TransactionLogValue) -> Option<Transaction> {
+fn decode_transaction(value: TransactionLogValue) -> Option<Transaction> {
     let topics = value.transaction_partitions.into_iter().flatten();
     let partitions = topics.flat_map(|topic| {
         let name = TopicName::trusted(&topic.topic);

@@ -20,14 +20,16 @@ use replicas::runtime::shared::Shared;
 use replicas::waiting::Slot;
 use types::{PartitionIndex, ProducerEpoch, ProducerId, TopicName};
 
-use super::convert::may_commit_offsets;
-use super::verification::{ClientSupport, JobOutcome, VerificationRequest, Verifications};
+use super::convert::authorize_offset_commit;
+use super::verification::{
+    ClientTransactionProtocol, JobOutcome, VerificationRequest, Verifications,
+};
 use crate::api::access::{Operation, Topics};
 use crate::api::error_map;
 use crate::api::request::Request;
 use crate::coordinator::{Unavailable, partition_of};
 use crate::groups::GroupCoordinator;
-use crate::groups::convert::{instance, outcome_of};
+use crate::groups::convert::{extract_outcome, to_instance_id};
 use crate::groups::offset_commit::offset_to_commit;
 
 /// First version that identifies topics by ID.
@@ -52,23 +54,23 @@ pub(crate) fn txn_offset_commit(
     let version = request.version();
     let mut response = response_template(&body);
 
-    if let Err(error) = may_commit_offsets(request, &body.transactional_id, &body.group_id) {
+    if let Err(error) = authorize_offset_commit(request, &body.transactional_id, &body.group_id) {
         return request.reply(&fail_all_partitions(response, error));
     }
     let image = shared.image.load();
-    let (offsets, asked) = offsets_to_commit(request.topics(&image), version, &body, &mut response);
+    let (offsets, slots) = offsets_to_commit(request.topics(&image), version, &body, &mut response);
     if offsets.is_empty() {
         return request.reply(&response);
     }
     let commit = Commit {
         group: (&*body.group_id).into(),
         member: (&*body.member_id).into(),
-        instance: instance(body.group_instance_id.as_ref()),
+        instance: to_instance_id(body.group_instance_id.as_ref()),
         generation: Generation(body.generation_id_or_member_epoch),
         retention_ms: None,
         offsets,
     };
-    let committing = UnverifiedCommit {
+    let pending = UnverifiedCommit {
         group_coordinator: Arc::clone(group_coordinator),
         to: request.to,
         transactional_id: body.transactional_id.clone(),
@@ -79,14 +81,14 @@ pub(crate) fn txn_offset_commit(
         },
         commit,
         response,
-        slots: asked,
+        slots,
     };
     if body.group_id.is_empty() {
-        return request.reply(&committing.error_response(ErrorCode::InvalidGroupId));
+        return request.reply(&pending.error_response(ErrorCode::InvalidGroupId));
     }
     let (id, request) = (&body.transactional_id, request.to.id);
     verifications.run_or_queue(cx, id, request, move |verifications, cx| {
-        committing.verify(verifications, cx)
+        pending.verify(verifications, cx)
     })
 }
 
@@ -99,22 +101,22 @@ fn offsets_to_commit(
     response: &mut TxnOffsetCommitResponse,
 ) -> (Vec<OffsetToCommit>, Vec<Slot>) {
     let mut offsets = Vec::new();
-    let mut asked = Vec::new();
-    for (at, topic) in body.topics.iter().enumerate() {
-        let known = find_topic(topics, version, topic);
-        for (partition_at, partition) in topic.partitions.iter().enumerate() {
+    let mut slots = Vec::new();
+    for (topic_index, topic) in body.topics.iter().enumerate() {
+        let resolved = find_topic(topics, version, topic);
+        for (partition_index, partition) in topic.partitions.iter().enumerate() {
             let index = PartitionIndex(partition.partition_index);
             let slot = Slot {
-                topic: at,
-                partition: partition_at,
+                topic: topic_index,
+                partition: partition_index,
             };
             let missing = ErrorCode::UnknownTopicOrPartition;
-            let found = known.and_then(|it| it.partition(index).map(|_| it).ok_or(missing));
-            match found {
-                Ok(known) => {
-                    asked.push(slot);
+            let checked = resolved.and_then(|it| it.partition(index).map(|_| it).ok_or(missing));
+            match checked {
+                Ok(resolved) => {
+                    slots.push(slot);
                     offsets.push(offset_to_commit(
-                        known,
+                        resolved,
                         index,
                         partition.committed_offset,
                         partition.committed_leader_epoch,
@@ -125,7 +127,7 @@ fn offsets_to_commit(
             }
         }
     }
-    (offsets, asked)
+    (offsets, slots)
 }
 
 /// A request that may have to wait for verification by the transaction coordinator.
@@ -145,13 +147,13 @@ impl UnverifiedCommit {
     /// transactional write, and then commits.
     fn verify(self, verifications: &Verifications, cx: &mut Context<'_>) -> JobOutcome {
         let support = match self.to.version {
-            LEADER_ADDS_VERSION.. => ClientSupport::LeaderAdds,
-            KNOWS_ABORTABLE_VERSION => ClientSupport::KnowsAbortable,
-            _ => ClientSupport::AddsPartitions,
+            LEADER_ADDS_VERSION.. => ClientTransactionProtocol::LeaderAdds,
+            KNOWS_ABORTABLE_VERSION => ClientTransactionProtocol::KnowsAbortable,
+            _ => ClientTransactionProtocol::AddsPartitions,
         };
-        let has_epoch_for_each = support == ClientSupport::LeaderAdds;
+        let has_epoch_per_txn = support == ClientTransactionProtocol::LeaderAdds;
         let image = verifications.shared.image.load();
-        if !has_epoch_for_each && !verifications.is_enabled(&image) {
+        if !has_epoch_per_txn && !verifications.is_enabled(&image) {
             return JobOutcome::Done(self.commit(cx, Verification::Off));
         }
         let batch = FirstBatch {
@@ -170,7 +172,7 @@ impl UnverifiedCommit {
                     .reply(&self.error_response(ErrorCode::NotCoordinator)),
             );
         };
-        let guard = match hosted.begin_verification(cx.now, &batch, has_epoch_for_each) {
+        let guard = match hosted.begin_verification(cx.now, &batch, has_epoch_per_txn) {
             Ok(Some(guard)) => guard,
             Ok(None) => return JobOutcome::Done(self.commit(cx, Verification::NotRequested)),
             Err(_) => {
@@ -181,7 +183,7 @@ impl UnverifiedCommit {
             }
         };
         let partition = (TopicName::trusted(CONSUMER_OFFSETS), hosted.name.partition);
-        let question = VerificationRequest {
+        let verification = VerificationRequest {
             transactional_id: self.transactional_id.clone(),
             producer_id: self.producer.id,
             producer_epoch: self.producer.epoch,
@@ -189,12 +191,17 @@ impl UnverifiedCommit {
             support,
         };
         let request = self.to.id;
-        verifications.verify(cx, question, request, move |_, cx, refused| {
-            match refused.into_values().next() {
-                Some(error) => self.to.reply(&self.error_response(for_producer(error))),
+        verifications.verify(
+            cx,
+            verification,
+            request,
+            move |_, cx, rejected| match rejected.into_values().next() {
+                Some(error) => self
+                    .to
+                    .reply(&self.error_response(to_producer_error(error))),
                 None => self.commit(cx, Verification::Verified(guard)),
-            }
-        })
+            },
+        )
     }
 
     fn commit(self, cx: &mut Context<'_>, verification: Verification) -> Reply {
@@ -205,7 +212,7 @@ impl UnverifiedCommit {
             producer,
             commit,
             mut response,
-            slots: asked,
+            slots,
             ..
         } = self;
         group_coordinator.submit_transactional(
@@ -214,19 +221,22 @@ impl UnverifiedCommit {
             &group_id,
             verification,
             |groups, ticket, step| groups.commit_in_transaction(ticket, producer, commit, step),
-            move |answer| {
-                complete(to.version, &mut response, &asked, answer);
+            move |result| {
+                complete_response(to.version, &mut response, &slots, result);
                 response
             },
         )
     }
 
     /// Builds a response that fails all remaining partitions with `error`.
-    // RENAME local place slot
     fn error_response(&self, error: ErrorCode) -> TxnOffsetCommitResponse {
         let mut response = self.response.clone();
-        for place in &self.slots {
-            set_error(&mut response, *place, for_version(error, self.to.version));
+        for slot in &self.slots {
+            set_error(
+                &mut response,
+                *slot,
+                error_for_version(error, self.to.version),
+            );
         }
         response
     }
@@ -234,16 +244,14 @@ impl UnverifiedCommit {
 
 /// Maps an unreachable transaction coordinator to an error that makes clients retry with the same
 /// group coordinator.
-// RENAME for_producer to_producer_error
-fn for_producer(error: ErrorCode) -> ErrorCode {
+fn to_producer_error(error: ErrorCode) -> ErrorCode {
     match error {
         ErrorCode::NetworkException => ErrorCode::CoordinatorLoadInProgress,
         other => other,
     }
 }
 
-// RENAME for_version error_for_version
-fn for_version(error: ErrorCode, version: i16) -> ErrorCode {
+fn error_for_version(error: ErrorCode, version: i16) -> ErrorCode {
     match error {
         ErrorCode::CoordinatorLoadInProgress if version < KNOWS_LOADING_VERSION => {
             ErrorCode::CoordinatorNotAvailable
@@ -258,11 +266,11 @@ fn find_topic<'a>(
     version: i16,
     requested: &TxnOffsetCommitRequestTopic,
 ) -> Result<&'a Topic, ErrorCode> {
-    let known = match version {
+    let resolved = match version {
         TOPIC_ID_VERSION.. => topics.by_id(requested.topic_id, Operation::Read),
         _ => topics.by_name(&requested.name, Operation::Read),
     };
-    known.map(|topic| &**topic)
+    resolved.map(|topic| &**topic)
 }
 
 /// Builds a response with an entry for every requested partition.
@@ -286,61 +294,47 @@ fn response_template(body: &TxnOffsetCommitRequest) -> TxnOffsetCommitResponse {
     }
 }
 
-// RENAME local place entry
 fn fail_all_partitions(
     mut response: TxnOffsetCommitResponse,
     error: ErrorCode,
 ) -> TxnOffsetCommitResponse {
     let topics = response.topics.iter_mut();
-    for place in topics.flat_map(|topic| &mut topic.partitions) {
-        place.error_code = error.code();
+    for entry in topics.flat_map(|topic| &mut topic.partitions) {
+        entry.error_code = error.code();
     }
     response
 }
 
-// RENAME local place entry
 fn set_error(response: &mut TxnOffsetCommitResponse, slot: Slot, error: ErrorCode) {
     let topic = response.topics.get_mut(slot.topic);
-    if let Some(place) = topic.and_then(|topic| topic.partitions.get_mut(slot.partition)) {
-        place.error_code = error.code();
+    if let Some(entry) = topic.and_then(|topic| topic.partitions.get_mut(slot.partition)) {
+        entry.error_code = error.code();
     }
 }
 
-// RENAME local place slot
-// RENAME complete complete_response
-fn complete(
+fn complete_response(
     version: i16,
     response: &mut TxnOffsetCommitResponse,
     requested: &[Slot],
-    answer: Result<GroupResponse, Unavailable>,
+    result: Result<GroupResponse, Unavailable>,
 ) {
-    let outcome = outcome_of(answer, |answer| match answer {
+    let outcome = extract_outcome(result, |result| match result {
         GroupResponse::Commit(outcome) => Some(outcome),
         _ => None,
     });
     match outcome {
         Ok(outcomes) => {
-            for (place, outcome) in requested.iter().zip(&outcomes) {
+            for (slot, outcome) in requested.iter().zip(&outcomes) {
                 let error = outcome
                     .error
                     .map_or(ErrorCode::None, error_map::group_error);
-                set_error(response, *place, error);
+                set_error(response, *slot, error);
             }
         }
         Err(error) => {
-            for place in requested {
-                set_error(response, *place, for_version(error, version));
+            for slot in requested {
+                set_error(response, *slot, error_for_version(error, version));
             }
         }
     }
 }
-// RENAME all asked slots
-// RENAME all answer result
-// RENAME all known resolved
-// RENAME all at topic_index
-// RENAME all partition_at partition_index
-// RENAME all found checked
-// RENAME all has_epoch_for_each has_epoch_per_txn
-// RENAME all question verification
-// RENAME all refused rejected
-// RENAME all committing pending

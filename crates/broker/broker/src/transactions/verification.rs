@@ -33,8 +33,7 @@ const VERIFICATION_ENABLE_KEY: &str = "transaction.partition.verification.enable
 
 /// The transaction protocol that a client supports, derived from its request version.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-// RENAME ClientSupport ClientTransactionProtocol
-pub(crate) enum ClientSupport {
+pub(crate) enum ClientTransactionProtocol {
     /// The client adds partitions to the transaction itself.
     AddsPartitions,
     /// Like `AddsPartitions`, and the client also supports `TRANSACTION_ABORTABLE`.
@@ -52,7 +51,7 @@ pub(crate) struct VerificationRequest {
     pub(crate) producer_epoch: ProducerEpoch,
     /// The partitions that must be in the transaction.
     pub(crate) partitions: Vec<(TopicName, PartitionIndex)>,
-    pub(crate) support: ClientSupport,
+    pub(crate) support: ClientTransactionProtocol,
 }
 
 /// The result of running a queued request.
@@ -140,9 +139,10 @@ impl Verifications {
         + Send
         + 'static,
     ) -> JobOutcome {
-        let Some(coordinator) = coordinator_of(&self.shared, &verification.transactional_id) else {
-            let refused = reject_all(&verification, ErrorCode::CoordinatorNotAvailable);
-            return JobOutcome::Done(then(self, cx, refused));
+        let Some(coordinator) = coordinator_target(&self.shared, &verification.transactional_id)
+        else {
+            let rejected = reject_all(&verification, ErrorCode::CoordinatorNotAvailable);
+            return JobOutcome::Done(then(self, cx, rejected));
         };
         let id = verification.transactional_id.detached();
         locked(&self.waiting)
@@ -150,60 +150,62 @@ impl Verifications {
             .entry(id)
             .or_default();
         let config = &self.shared.config;
-        let longest = config.transactions.add_partitions_retry_backoff_max;
-        let patience = longest.min(config.request_timeout);
-        let asked = PendingVerification {
+        let max_backoff = config.transactions.add_partitions_retry_backoff_max;
+        let timeout = max_backoff.min(config.request_timeout);
+        let pending = PendingVerification {
             verification,
             request,
-            retry_deadline: cx.now.instant + patience,
+            retry_deadline: cx.now.instant + timeout,
             callback: Box::new(then),
         };
-        self.send(cx, coordinator, asked);
+        self.send(cx, coordinator, pending);
         JobOutcome::Verifying
     }
 
-    fn send(&self, cx: &mut Context<'_>, coordinator: Target, requested: PendingVerification) {
-        let body = build_request(&requested.verification);
+    fn send(&self, cx: &mut Context<'_>, coordinator: Target, pending: PendingVerification) {
+        let body = build_request(&pending.verification);
         self.calls
-            .send(cx, coordinator, body, move |this, cx, answer| {
-                let refused = rejected_partitions(&requested.verification, answer);
-                let is_ending = refused
+            .send(cx, coordinator, body, move |this, cx, response| {
+                let rejected = rejected_partitions(&pending.verification, response);
+                let is_concurrent = rejected
                     .values()
                     .any(|error| *error == ErrorCode::ConcurrentTransactions);
-                let may_wait = requested.verification.support == ClientSupport::LeaderAdds;
-                if is_ending && may_wait && cx.now.instant < requested.retry_deadline {
-                    this.schedule_retry(cx, requested);
+                let may_wait =
+                    pending.verification.support == ClientTransactionProtocol::LeaderAdds;
+                if is_concurrent && may_wait && cx.now.instant < pending.retry_deadline {
+                    this.schedule_retry(cx, pending);
                 } else {
-                    this.finish(cx, requested, refused);
+                    this.finish(cx, pending, rejected);
                 }
             });
     }
 
-    fn schedule_retry(&self, cx: &mut Context<'_>, requested: PendingVerification) {
+    fn schedule_retry(&self, cx: &mut Context<'_>, pending: PendingVerification) {
         let number = {
             let mut waiting = locked(&self.waiting);
             waiting.last_number += 1;
             let number = waiting.last_number;
-            waiting.retries.insert(number, requested);
+            waiting.retries.insert(number, pending);
             number
         };
-        let due = TimerEvent::Verification(number);
+        let event = TimerEvent::Verification(number);
         let transactions = &self.shared.config.transactions;
         let at = cx.now.instant + transactions.add_partitions_retry_backoff;
-        self.shared.deadlines.schedule(at, due, cx.out);
+        self.shared.deadlines.schedule(at, event, cx.out);
     }
 
     /// Retries a verification after its backoff.
     pub(crate) fn resume(&self, cx: &mut Context<'_>, number: u64) {
-        let asked = locked(&self.waiting).retries.remove(&number);
-        let Some(asked) = asked else {
+        let pending = locked(&self.waiting).retries.remove(&number);
+        let Some(pending) = pending else {
             return;
         };
-        match coordinator_of(&self.shared, &asked.verification.transactional_id) {
-            Some(coordinator) => self.send(cx, coordinator, asked),
+        match coordinator_target(&self.shared, &pending.verification.transactional_id) {
+            Some(coordinator) => self.send(cx, coordinator, pending),
             None => {
-                let refused = reject_all(&asked.verification, ErrorCode::CoordinatorNotAvailable);
-                self.finish(cx, asked, refused);
+                let rejected =
+                    reject_all(&pending.verification, ErrorCode::CoordinatorNotAvailable);
+                self.finish(cx, pending, rejected);
             }
         }
     }
@@ -213,12 +215,12 @@ impl Verifications {
     fn finish(
         &self,
         cx: &mut Context<'_>,
-        requested: PendingVerification,
+        pending: PendingVerification,
         rejected: RejectedPartitions,
     ) {
-        let id = requested.verification.transactional_id.clone();
-        let reply = (requested.callback)(self, cx, rejected);
-        send_reply(cx, requested.request, reply);
+        let id = pending.verification.transactional_id.clone();
+        let reply = (pending.callback)(self, cx, rejected);
+        send_reply(cx, pending.request, reply);
         while let Some((request, job)) = self.next_job(&id) {
             match job(self, cx) {
                 JobOutcome::Done(reply) => send_reply(cx, request, reply),
@@ -247,14 +249,13 @@ impl Verifications {
 }
 
 /// Returns the coordinator of a transactional ID as a request target.
-// RENAME coordinator_of coordinator_target
-fn coordinator_of(shared: &Shared, transactional_id: &str) -> Option<Target> {
+fn coordinator_target(shared: &Shared, transactional_id: &str) -> Option<Target> {
     let image = shared.image.load();
     let topic = Topics::new(&image).internal(TRANSACTION_STATE)?;
     let index = partition_of(transactional_id, topic.partition_count());
     let leader = topic.partition(index)?.leader;
-    let patience = shared.config.request_timeout;
-    shared.broker_target(&image, leader, LANE_TRANSACTIONS, patience)
+    let timeout = shared.config.request_timeout;
+    shared.broker_target(&image, leader, LANE_TRANSACTIONS, timeout)
 }
 
 /// Disconnects from brokers that have lost a transaction coordinator partition. Requests to them
@@ -296,7 +297,7 @@ fn build_request(verification: &VerificationRequest) -> AddPartitionsToTxnReques
             transactional_id: verification.transactional_id.clone(),
             producer_id: verification.producer_id.0,
             producer_epoch: verification.producer_epoch.0,
-            verify_only: verification.support != ClientSupport::LeaderAdds,
+            verify_only: verification.support != ClientTransactionProtocol::LeaderAdds,
             topics: topics.collect(),
         }],
         ..AddPartitionsToTxnRequest::default()
@@ -323,41 +324,32 @@ fn rejected_partitions(
         Err(_) => return reject_all(verification, ErrorCode::NetworkException),
     };
     // A partition that is missing from the response counts as unverified.
-    let mut refused = reject_all(verification, ErrorCode::NetworkException);
+    let mut rejected = reject_all(verification, ErrorCode::NetworkException);
     let results = response.results_by_transaction.iter();
     for topic in results.flat_map(|result| &result.topic_results) {
         let name = TopicName::trusted(&topic.name);
         for partition in &topic.results_by_partition {
             let key = (name.clone(), PartitionIndex(partition.partition_index));
             match parse_error_code(partition.partition_error_code) {
-                ErrorCode::None => refused.remove(&key),
-                error => refused.insert(key, for_producer(error, verification.support)),
+                ErrorCode::None => rejected.remove(&key),
+                error => rejected.insert(key, to_producer_error(error, verification.support)),
             };
         }
     }
-    refused
+    rejected
 }
 
 fn parse_error_code(code: i16) -> ErrorCode {
     ErrorCode::from_code(code).unwrap_or(ErrorCode::UnknownServerError)
 }
 
-// RENAME for_producer to_producer_error
-fn for_producer(error: ErrorCode, support: ClientSupport) -> ErrorCode {
+fn to_producer_error(error: ErrorCode, support: ClientTransactionProtocol) -> ErrorCode {
     match error {
         // Producers expect INVALID_PRODUCER_EPOCH here, and abort the transaction on it.
         ErrorCode::ProducerFenced => ErrorCode::InvalidProducerEpoch,
-        ErrorCode::TransactionAbortable if support == ClientSupport::AddsPartitions => {
+        ErrorCode::TransactionAbortable if support == ClientTransactionProtocol::AddsPartitions => {
             ErrorCode::InvalidTxnState
         }
         other => other,
     }
 }
-// RENAME all refused rejected
-// RENAME all patience timeout
-// RENAME all asked pending
-// RENAME all requested pending
-// RENAME all answer response
-// RENAME all due event
-// RENAME all longest max_backoff
-// RENAME all is_ending is_concurrent

@@ -24,7 +24,7 @@ use crate::api::error_map;
 use crate::api::parts::PartitionResult;
 use crate::api::request::Request;
 use crate::groups::GroupCoordinator;
-use crate::groups::convert::outcome_of;
+use crate::groups::convert::extract_outcome;
 
 /// First `transaction.version` level in which markers carry a bumped producer epoch.
 const NEW_EPOCH_VERSION: i8 = 2;
@@ -49,7 +49,7 @@ pub(crate) fn write_txn_markers(
     let markers = MarkerResults::new(body.clone());
     let pending = PendingMarkers::new(request.to, &request.from.listener, markers);
     let pending = Arc::new(pending);
-    let writing = MarkerWriter {
+    let writer = MarkerWriter {
         replicas,
         group_coordinator,
         request,
@@ -57,16 +57,16 @@ pub(crate) fn write_txn_markers(
         pending: &pending,
     };
     let mut partition = 0;
-    for asked in &body.markers {
-        let marker = marker(asked);
-        for topic in &asked.topics {
+    for requested in &body.markers {
+        let marker = marker(requested);
+        for topic in &requested.topics {
             for &index in &topic.partition_indexes {
                 let slot = Slot {
                     topic: 0,
                     partition,
                 };
                 partition += 1;
-                let result = writing.write(cx, &marker, &topic.name, PartitionIndex(index), slot);
+                let result = writer.write(cx, &marker, &topic.name, PartitionIndex(index), slot);
                 pending.record_result(slot, result.response, result.is_waiting);
             }
         }
@@ -74,9 +74,9 @@ pub(crate) fn write_txn_markers(
     match pending.finish_handling() {
         Some(markers) => request.reply(&markers.into_response()),
         None => {
-            let due = TimerEvent::Markers(Arc::downgrade(&pending));
+            let event = TimerEvent::Markers(Arc::downgrade(&pending));
             let at = cx.now.instant + shared.config.request_timeout;
-            shared.deadlines.schedule(at, due, cx.out);
+            shared.deadlines.schedule(at, event, cx.out);
             Reply::Later
         }
     }
@@ -114,8 +114,8 @@ impl MarkerWriter<'_> {
         if marker.producer_id < ProducerId(0) || marker.producer_epoch < ProducerEpoch(0) {
             return PartitionResult::complete(ErrorCode::InvalidRequest);
         }
-        let known = topic_without_acl_check(self.image, topic);
-        let hosted = known.and_then(|known| self.replicas.partitions.get(known.id, index));
+        let resolved = topic_without_acl_check(self.image, topic);
+        let hosted = resolved.and_then(|resolved| self.replicas.partitions.get(resolved.id, index));
         let hosted = hosted.ok_or(ErrorCode::UnknownTopicOrPartition);
         match hosted {
             Err(error) => PartitionResult::complete(error),
@@ -146,16 +146,16 @@ impl MarkerWriter<'_> {
                 PartitionResult::waiting(ErrorCode::None)
             }
             Ok(appended) => {
-                let (error, _) = error_map::ack_outcome(&hosted.name, appended.outcome);
+                let (error, _) = error_map::ack_error(&hosted.name, appended.outcome);
                 PartitionResult::complete(error)
             }
             Err(failure) => {
                 if let replicas::partitions::AppendFailure::Log(error) = &failure {
                     cx.effects.note_disk_failure(hosted, error);
                 }
-                let (error, why) = error_map::append_failure(&hosted.name, &failure);
+                let (error, message) = error_map::append_error(&hosted.name, &failure);
                 tracing::debug!(partition = %hosted.name, producer_id = %marker.producer_id,
-                    "cannot end a transaction: {why}");
+                    "cannot end a transaction: {message}");
                 PartitionResult::complete(error)
             }
         }
@@ -187,13 +187,13 @@ impl MarkerWriter<'_> {
             to,
             index,
             |groups, ticket, step| groups.end_transaction(ticket, end, step),
-            move |answer| {
-                let outcome = outcome_of(answer, |answer| match answer {
+            move |result| {
+                let outcome = extract_outcome(result, |result| match result {
                     GroupResponse::EndTransaction(outcome) => Some(outcome),
                     _ => None,
                 });
-                let error = outcome.err().map_or(ErrorCode::None, for_coordinator);
-                let markers = pending.complete(slot, |place| *place = error);
+                let error = outcome.err().map_or(ErrorCode::None, to_partition_error);
+                let markers = pending.complete(slot, |code| *code = error);
                 markers.map(MarkerResults::into_response)
             },
         );
@@ -206,8 +206,7 @@ impl MarkerWriter<'_> {
 
 /// Maps group coordinator errors to NOT_LEADER_OR_FOLLOWER, because the transaction coordinator
 /// addresses partition leaders.
-// RENAME for_coordinator to_partition_error
-fn for_coordinator(error: ErrorCode) -> ErrorCode {
+fn to_partition_error(error: ErrorCode) -> ErrorCode {
     match error {
         ErrorCode::CoordinatorNotAvailable
         | ErrorCode::CoordinatorLoadInProgress
@@ -217,17 +216,16 @@ fn for_coordinator(error: ErrorCode) -> ErrorCode {
 }
 
 /// Records the outcome for one marker, and sends the response if it was the last.
-// RENAME settle complete_marker
-pub(crate) fn settle(
+pub(crate) fn complete_marker(
     pending: &PendingMarkers,
     slot: Slot,
     partition: &HostedPartition,
     outcome: AckOutcome,
     out: &mut Vec<Output>,
 ) {
-    let (error, _) = error_map::ack_outcome(&partition.name, outcome);
-    let answer = pending.complete(slot, |place| *place = error);
-    if let Some(markers) = answer {
+    let (error, _) = error_map::ack_error(&partition.name, outcome);
+    let result = pending.complete(slot, |code| *code = error);
+    if let Some(markers) = result {
         pending.to.send(&markers.into_response(), out);
     }
 }
@@ -238,14 +236,7 @@ pub(crate) fn expire(pending: &Weak<PendingMarkers>, out: &mut Vec<Output>) {
     let Some(pending) = pending.upgrade() else {
         return;
     };
-    if let Some(markers) = pending.expire(|place| *place = ErrorCode::RequestTimedOut) {
+    if let Some(markers) = pending.expire(|code| *code = ErrorCode::RequestTimedOut) {
         pending.to.send(&markers.into_response(), out);
     }
 }
-// RENAME all asked requested
-// RENAME all due event
-// RENAME all known resolved
-// RENAME all why message
-// RENAME all answer result
-// RENAME all place code
-// RENAME all writing writer

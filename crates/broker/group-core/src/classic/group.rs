@@ -153,7 +153,7 @@ impl Group {
                 awaiting_sync: None,
                 session: Session {
                     deadline: Instant::NEVER,
-                    queued: Instant::NEVER,
+                    timer_at: Instant::NEVER,
                 },
                 replacement: None,
             });
@@ -263,7 +263,7 @@ impl Group {
         // The queued timer refers to the old ID.
         member.session = Session {
             deadline: Instant::NEVER,
-            queued: Instant::NEVER,
+            timer_at: Instant::NEVER,
         };
         self.members.insert(new.clone(), member);
         self.static_members.insert(instance.clone(), new.clone());
@@ -335,29 +335,30 @@ impl Group {
         if self.state == GroupState::Empty {
             return !protocol_type.is_empty() && !protocols.is_empty();
         }
-        let all = |protocol: &JoinProtocol| {
+        let is_supported_by_all = |protocol: &JoinProtocol| {
             self.protocol_counts
                 .get(&protocol.name)
                 .copied()
                 .unwrap_or_default()
                 == self.members.len()
         };
-        self.protocol_type.as_deref() == Some(protocol_type) && protocols.iter().any(all)
+        self.protocol_type.as_deref() == Some(protocol_type)
+            && protocols.iter().any(is_supported_by_all)
     }
 
     /// Returns whether the group's size limit lets this member join the next generation.
     pub(crate) fn has_space(&self, member: &MemberId, members_max: usize) -> bool {
-        let known = self.members.get(member);
+        let existing = self.members.get(member);
         match self.state {
             GroupState::Empty | GroupState::Dead => true,
             // Count only members that have rejoined. If the limit was lowered, this evicts the last
             // ones to arrive.
             GroupState::PreparingRebalance => {
-                known.is_some_and(|member| member.awaiting_join.is_some())
+                existing.is_some_and(|member| member.awaiting_join.is_some())
                     || self.awaiting_join_count < members_max
             }
             GroupState::CompletingRebalance | GroupState::Stable => {
-                known.is_some() || self.members.len() < members_max
+                existing.is_some() || self.members.len() < members_max
             }
         }
     }
@@ -490,8 +491,7 @@ impl Group {
 
     /// Builds the metadata record of the current generation. The `assignment` function supplies
     /// each member's assignment.
-    // RENAME record metadata_record
-    pub(crate) fn record(&self, assignment: impl Fn(&Member) -> Bytes) -> GroupRecord {
+    pub(crate) fn metadata_record(&self, assignment: impl Fn(&Member) -> Bytes) -> GroupRecord {
         let protocol = self.protocol.as_deref().unwrap_or_default();
         let members = self
             .members
@@ -525,5 +525,3 @@ impl Group {
         }
     }
 }
-// RENAME all known existing
-// RENAME all all is_supported_by_all

@@ -12,8 +12,8 @@ use crate::{GroupError, GroupResponse, GroupState, InstanceId, Join, JoinSuccess
 impl GroupStep<'_, '_> {
     pub(crate) fn join(&mut self, ticket: Ticket, mut request: Join) {
         request.protocols = distinct_protocols(request.protocols);
-        let unknown = request.member.is_empty();
-        let refusal = if self.group.state == GroupState::Dead {
+        let has_no_id = request.member.is_empty();
+        let rejection = if self.group.state == GroupState::Dead {
             Some(GroupError::NotAvailable)
         } else if !self
             .group
@@ -32,12 +32,12 @@ impl GroupStep<'_, '_> {
         } else {
             None
         };
-        if let Some(error) = refusal {
+        if let Some(error) = rejection {
             self.reject_join(ticket, request.member, error);
             if matches!(error, GroupError::GroupFull { .. }) {
                 self.complete_join_phase_if_all_joined();
             }
-        } else if unknown {
+        } else if has_no_id {
             self.join_without_id(ticket, request);
         } else if self.group.pending_joins.contains_key(&request.member) {
             self.join_pending_member(ticket, request);
@@ -58,11 +58,11 @@ impl GroupStep<'_, '_> {
             request.instance.as_ref(),
             request.random,
         );
-        let known = request.instance.as_ref().and_then(|instance| {
+        let static_member = request.instance.as_ref().and_then(|instance| {
             let old = self.group.static_members.get(instance)?;
             Some((instance.clone(), old.clone()))
         });
-        if let Some((instance, old)) = known {
+        if let Some((instance, old)) = static_member {
             self.replace_static(ticket, request, &instance, &old, member);
         } else if request.instance.is_none() && request.requires_known_member_id {
             let deadline = self.step.now.instant + milliseconds(request.session_timeout_ms);
@@ -109,7 +109,7 @@ impl GroupStep<'_, '_> {
             awaiting_sync: None,
             session: Session {
                 deadline: Instant::NEVER,
-                queued: Instant::NEVER,
+                timer_at: Instant::NEVER,
             },
             replacement: None,
         });
@@ -207,7 +207,9 @@ impl GroupStep<'_, '_> {
         self.park_join(&new, ticket);
         match self.group.state {
             GroupState::Stable if self.group.select_protocol() == self.group.protocol => {
-                let record = self.group.record(|member| member.assignment.clone());
+                let record = self
+                    .group
+                    .metadata_record(|member| member.assignment.clone());
                 if let Some(member) = self.group.members.get_mut(&new) {
                     member.replacement = Some(Replacement {
                         old: old.clone(),
@@ -285,6 +287,3 @@ impl GroupStep<'_, '_> {
         }
     }
 }
-// RENAME all refusal rejection
-// RENAME all unknown has_no_id
-// RENAME all known static_member

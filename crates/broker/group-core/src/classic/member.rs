@@ -17,8 +17,7 @@ pub(crate) struct Session {
     pub(crate) deadline: Instant,
     /// Expiry time of the active timer. Extending the session keeps this timer, so heartbeats do
     /// not touch the timer queue.
-    // RENAME queued timer_at
-    pub(crate) queued: Instant,
+    pub(crate) timer_at: Instant,
 }
 
 /// State of a restarted static member whose new ID is not committed yet.
@@ -70,9 +69,12 @@ impl Member {
 
     /// Returns the member's metadata for a protocol.
     pub(crate) fn metadata(&self, protocol: &str) -> Bytes {
-        let known = self.protocols.iter().find(|known| &*known.name == protocol);
-        known
-            .map(|known| known.metadata.clone())
+        let supported = self
+            .protocols
+            .iter()
+            .find(|supported| &*supported.name == protocol);
+        supported
+            .map(|supported| supported.metadata.clone())
             .unwrap_or_default()
     }
 
@@ -119,4 +121,3 @@ pub(crate) fn distinct_protocols(protocols: Vec<JoinProtocol>) -> Vec<JoinProtoc
         .filter(|protocol| seen.insert(protocol.name.clone()))
         .collect()
 }
-// RENAME all known supported

@@ -48,9 +48,13 @@ impl GroupStep<'_, '_> {
 
     fn wait_for_joins(&mut self, delay: Duration, initial: Option<InitialWait>) {
         self.cancel_join_wait();
-        let until = self.step.now.instant + delay;
-        self.group.join_wait = Some(JoinWait { until, initial });
-        self.timers.add(until, Timer::Join(self.group.id.clone()));
+        let deadline = self.step.now.instant + delay;
+        self.group.join_wait = Some(JoinWait {
+            until: deadline,
+            initial,
+        });
+        self.timers
+            .add(deadline, Timer::Join(self.group.id.clone()));
     }
 
     fn cancel_join_wait(&mut self) {
@@ -62,15 +66,16 @@ impl GroupStep<'_, '_> {
 
     fn wait_for_syncs(&mut self) {
         self.cancel_sync_wait();
-        let until = self.step.now.instant + self.group.rebalance_timeout();
-        self.group.sync_deadline = Some(until);
-        self.timers.add(until, Timer::Sync(self.group.id.clone()));
+        let deadline = self.step.now.instant + self.group.rebalance_timeout();
+        self.group.sync_deadline = Some(deadline);
+        self.timers
+            .add(deadline, Timer::Sync(self.group.id.clone()));
     }
 
     pub(crate) fn cancel_sync_wait(&mut self) {
-        if let Some(until) = self.group.sync_deadline.take() {
+        if let Some(deadline) = self.group.sync_deadline.take() {
             self.timers
-                .remove(until, Timer::Sync(self.group.id.clone()));
+                .remove(deadline, Timer::Sync(self.group.id.clone()));
         }
     }
 
@@ -86,13 +91,12 @@ impl GroupStep<'_, '_> {
 
     /// Ends the join phase: removes dynamic members that have not rejoined and starts the next
     /// generation.
-    // RENAME local late absent
     pub(crate) fn complete_join(&mut self) {
         self.cancel_join_wait();
         let members = self.group.members.values();
-        let late = members.filter(|member| member.awaiting_join.is_none() && !member.is_static());
-        let late: Vec<MemberId> = late.map(|member| member.id.clone()).collect();
-        for member in &late {
+        let absent = members.filter(|member| member.awaiting_join.is_none() && !member.is_static());
+        let absent: Vec<MemberId> = absent.map(|member| member.id.clone()).collect();
+        for member in &absent {
             self.remove_member(member, GroupError::UnknownMember);
         }
         if !self.group.elect_joined_leader() && !self.group.members.is_empty() {
@@ -101,7 +105,9 @@ impl GroupStep<'_, '_> {
         }
         self.group.start_generation(self.step.now.wall);
         if self.group.state == GroupState::Empty {
-            let record = self.group.record(|member| member.assignment.clone());
+            let record = self
+                .group
+                .metadata_record(|member| member.assignment.clone());
             return self.step.append(vec![record]);
         }
         let members: Vec<MemberId> = self.group.members.keys().cloned().collect();
@@ -156,18 +162,17 @@ impl GroupStep<'_, '_> {
     }
 
     /// Removes members that have not sent SyncGroup in time and starts a rebalance.
-    // RENAME local late unsynced
     fn on_sync_timeout(&mut self) {
         self.group.sync_deadline = None;
         let completing = matches!(
             self.group.state,
             GroupState::CompletingRebalance | GroupState::Stable
         );
-        let late: Vec<MemberId> = self.group.pending_syncs.iter().cloned().collect();
-        if !completing || late.is_empty() {
+        let unsynced: Vec<MemberId> = self.group.pending_syncs.iter().cloned().collect();
+        if !completing || unsynced.is_empty() {
             return;
         }
-        for member in &late {
+        for member in &unsynced {
             self.remove_member(member, GroupError::UnknownMember);
         }
         self.prepare_rebalance();
@@ -181,27 +186,26 @@ impl GroupStep<'_, '_> {
         let Some(member) = self.group.members.get_mut(id) else {
             return;
         };
-        if member.session.queued != at {
+        if member.session.timer_at != at {
             return;
         }
         if member.session.deadline > at {
             let deadline = member.session.deadline;
-            member.session.queued = deadline;
+            member.session.timer_at = deadline;
             self.timers
                 .add(deadline, Timer::Session(self.group.id.clone(), id.clone()));
         } else if member.is_kept_alive_by_request() {
             // No timer is needed: completing the pending request restarts the session.
-            member.session.queued = Instant::NEVER;
+            member.session.timer_at = Instant::NEVER;
         } else {
             self.remove_member(id, GroupError::UnknownMember);
-            self.after_removal();
+            self.on_members_removed();
         }
     }
 
     /// Starts a rebalance after members were removed, or completes the current join phase if
     /// possible.
-    // RENAME after_removal on_members_removed
-    pub(crate) fn after_removal(&mut self) {
+    pub(crate) fn on_members_removed(&mut self) {
         match self.group.state {
             GroupState::Stable | GroupState::CompletingRebalance => self.prepare_rebalance(),
             GroupState::PreparingRebalance => self.complete_join_phase_if_all_joined(),
@@ -227,8 +231,8 @@ impl GroupStep<'_, '_> {
         };
         let deadline = self.step.now.instant + timeout;
         member.session.deadline = deadline;
-        if deadline < member.session.queued {
-            member.session.queued = deadline;
+        if deadline < member.session.timer_at {
+            member.session.timer_at = deadline;
             self.timers
                 .add(deadline, Timer::Session(self.group.id.clone(), id.clone()));
         }
@@ -269,4 +273,3 @@ impl GroupStep<'_, '_> {
         }
     }
 }
-// RENAME all until deadline

@@ -53,8 +53,9 @@ impl GroupStep<'_, '_> {
         if request.generation != group.generation {
             return Err(GroupError::IllegalGeneration);
         }
-        let differs =
-            |said: &Option<_>, is: &Option<_>| said.is_some() && is.is_some() && said != is;
+        let differs = |requested: &Option<_>, actual: &Option<_>| {
+            requested.is_some() && actual.is_some() && requested != actual
+        };
         if differs(&request.protocol_type, &group.protocol_type)
             || differs(&request.protocol, &group.protocol)
         {
@@ -72,11 +73,11 @@ impl GroupStep<'_, '_> {
 
     /// Appends the leader's assignment. Members receive it only after it is committed.
     fn assign(&mut self, assignments: Vec<(MemberId, Bytes)>) {
-        let mut given: BTreeMap<MemberId, Bytes> = assignments.into_iter().collect();
-        given.retain(|member, _| self.group.members.contains_key(member));
+        let mut by_member: BTreeMap<MemberId, Bytes> = assignments.into_iter().collect();
+        by_member.retain(|member, _| self.group.members.contains_key(member));
         let record = self
             .group
-            .record(|member| given.get(&member.id).cloned().unwrap_or_default());
+            .metadata_record(|member| by_member.get(&member.id).cloned().unwrap_or_default());
         self.step.append(vec![record]);
     }
 
@@ -173,17 +174,16 @@ impl GroupStep<'_, '_> {
         let outcomes = request.members.iter().map(|leaving| LeaveOutcome {
             member: leaving.member.clone(),
             instance: leaving.instance.clone(),
-            error: self.leave_one(leaving).err(),
+            error: self.remove_leaving_member(leaving).err(),
         });
         let outcomes: Vec<LeaveOutcome> = outcomes.collect();
         if outcomes.iter().any(|outcome| outcome.error.is_none()) {
-            self.after_removal();
+            self.on_members_removed();
         }
         outcomes
     }
 
-    // RENAME leave_one remove_leaving_member
-    fn leave_one(&mut self, leaving: &LeavingMember) -> Result<(), GroupError> {
+    fn remove_leaving_member(&mut self, leaving: &LeavingMember) -> Result<(), GroupError> {
         let id = if leaving.member.is_empty() {
             let instance = leaving.instance.as_ref();
             let current = instance.and_then(|instance| self.group.static_members.get(instance));
@@ -209,6 +209,3 @@ pub(crate) fn unknown_group_outcomes(request: &Leave) -> Vec<LeaveOutcome> {
     });
     outcomes.collect()
 }
-// RENAME all said requested
-// RENAME all is actual
-// RENAME all given by_member

@@ -23,25 +23,25 @@ impl Groups {
         let mut records = Vec::new();
         let mut emptied: Vec<GroupId> = Vec::new();
         for group in self.groups.values() {
-            let all =
+            let all_expired =
                 collect_expired_offsets(group, &self.offsets, &self.settings, now, &mut records);
-            let is_gone = all
+            let is_expired = all_expired
                 && group.state == GroupState::Empty
                 && group.is_durable
                 && group.pending_joins.is_empty();
-            if is_gone {
+            if is_expired {
                 emptied.push(group.id.clone());
             }
         }
         append_in_batches(records, step);
-        let mut ends = Vec::with_capacity(emptied.len());
+        let mut group_tombstones = Vec::with_capacity(emptied.len());
         for group in emptied {
-            if let Some(found) = self.groups.get_mut(&group) {
-                found.transition_to(GroupState::Dead, now);
+            if let Some(existing) = self.groups.get_mut(&group) {
+                existing.transition_to(GroupState::Dead, now);
             }
-            ends.push(GroupRecord::Group { group, value: None });
+            group_tombstones.push(GroupRecord::Group { group, value: None });
         }
-        append_in_batches(ends, step);
+        append_in_batches(group_tombstones, step);
     }
 }
 
@@ -53,7 +53,7 @@ fn collect_expired_offsets(
     now: Timestamp,
     records: &mut Vec<GroupRecord>,
 ) -> bool {
-    let Some(topics) = offsets.of_group(&group.id) else {
+    let Some(topics) = offsets.group_offsets(&group.id) else {
         return true;
     };
     let had_members = group.protocol_type.is_some();
@@ -71,14 +71,14 @@ fn collect_expired_offsets(
         return false;
     }
     let retention_ms = i64::try_from(settings.offsets_retention.as_millis()).unwrap_or(i64::MAX);
-    let is_over = |offset: &CommittedOffset| {
+    let has_expired = |offset: &CommittedOffset| {
         let since = empty_since.unwrap_or(offset.commit_timestamp);
         let retained = now.0.saturating_sub(since.0) < retention_ms;
         offset
             .expire_timestamp
-            .map_or(!retained, |until| now >= until)
+            .map_or(!retained, |expiry| now >= expiry)
     };
-    let mut all = true;
+    let mut all_expired = true;
     for (topic, slots) in topics {
         let subscribed = group.is_subscribed(topic);
         for (partition, slot) in slots {
@@ -89,21 +89,15 @@ fn collect_expired_offsets(
                 ..
             } = slot
             else {
-                all = false;
+                all_expired = false;
                 continue;
             };
-            if !subscribed && is_over(offset) {
+            if !subscribed && has_expired(offset) {
                 records.push(tombstone(&group.id, topic, *partition));
             } else {
-                all = false;
+                all_expired = false;
             }
         }
     }
-    all
+    all_expired
 }
-// RENAME all all all_expired
-// RENAME all is_gone is_expired
-// RENAME all ends group_tombstones
-// RENAME all found existing
-// RENAME all is_over has_expired
-// RENAME all until expiry

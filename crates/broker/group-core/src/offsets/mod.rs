@@ -47,8 +47,7 @@ pub(crate) struct Offsets {
 }
 
 impl Offsets {
-    // RENAME of_group group_offsets
-    pub(crate) fn of_group(&self, group: &GroupId) -> Option<&GroupOffsets> {
+    pub(crate) fn group_offsets(&self, group: &GroupId) -> Option<&GroupOffsets> {
         self.groups.get(group)
     }
 
@@ -63,9 +62,9 @@ impl Offsets {
         topic: &TopicName,
         partition: PartitionIndex,
     ) -> bool {
-        self.of_group(group)
+        self.group_offsets(group)
             .and_then(|topics| topics.get(topic))
-            .is_some_and(|slots| slots.contains_key(&partition))
+            .is_some_and(|entries| entries.contains_key(&partition))
     }
 
     /// Counts newly appended records as pending writes.
@@ -80,20 +79,19 @@ impl Offsets {
             else {
                 continue;
             };
-            self.slot(group, topic, *partition).writes_pending += 1;
+            self.entry_mut(group, topic, *partition).writes_pending += 1;
         }
     }
 
-    // RENAME slot entry_mut
-    fn slot(
+    fn entry_mut(
         &mut self,
         group: &GroupId,
         topic: &TopicName,
         partition: PartitionIndex,
     ) -> &mut OffsetEntry {
         let topics = self.groups.entry(group.clone()).or_default();
-        let slots = topics.entry(topic.clone()).or_default();
-        slots.entry(partition).or_default()
+        let entries = topics.entry(topic.clone()).or_default();
+        entries.entry(partition).or_default()
     }
 
     /// Removes the entry, and then its topic and group, if they are empty.
@@ -101,11 +99,11 @@ impl Offsets {
         let Some(topics) = self.groups.get_mut(group) else {
             return;
         };
-        if let Some(slots) = topics.get_mut(topic) {
-            if slots.get(&partition).is_some_and(OffsetEntry::is_empty) {
-                slots.remove(&partition);
+        if let Some(entries) = topics.get_mut(topic) {
+            if entries.get(&partition).is_some_and(OffsetEntry::is_empty) {
+                entries.remove(&partition);
             }
-            if slots.is_empty() {
+            if entries.is_empty() {
                 topics.remove(topic);
             }
         }
@@ -132,11 +130,11 @@ impl Offsets {
             self.discard_transactional(group, topic, *partition);
         }
         self.last_sequence += 1;
-        let place = self.last_sequence;
-        let slot = self.slot(group, topic, *partition);
-        slot.committed.clone_from(value);
-        slot.sequence = place;
-        slot.writes_pending -= u32::from(origin == RecordOrigin::PendingWrite);
+        let sequence = self.last_sequence;
+        let entry = self.entry_mut(group, topic, *partition);
+        entry.committed.clone_from(value);
+        entry.sequence = sequence;
+        entry.writes_pending -= u32::from(origin == RecordOrigin::PendingWrite);
         self.remove_if_empty(group, topic, *partition);
     }
 
@@ -148,46 +146,47 @@ impl Offsets {
         topics: Option<&[TopicToFetch]>,
         require_stable: bool,
     ) -> Vec<FetchedTopic> {
-        let known = self.of_group(group);
-        let is_unstable = |slot: &OffsetEntry| require_stable && slot.transactions > 0;
+        let group_offsets = self.group_offsets(group);
+        let is_unstable = |entry: &OffsetEntry| require_stable && entry.transactions > 0;
         let Some(topics) = topics else {
-            let all = known
+            let all = group_offsets
                 .into_iter()
                 .flatten()
-                .map(|(topic, slots)| FetchedTopic {
+                .map(|(topic, entries)| FetchedTopic {
                     topic: topic.clone(),
-                    partitions: slots
+                    partitions: entries
                         .iter()
-                        .filter(|(_, slot)| slot.committed.is_some())
-                        .map(|(&partition, slot)| FetchedOffset {
+                        .filter(|(_, entry)| entry.committed.is_some())
+                        .map(|(&partition, entry)| FetchedOffset {
                             partition,
-                            value: slot.committed.clone(),
-                            is_unstable: is_unstable(slot),
+                            value: entry.committed.clone(),
+                            is_unstable: is_unstable(entry),
                         })
                         .collect(),
                 });
             return all.filter(|topic| !topic.partitions.is_empty()).collect();
         };
-        let one = |asked: &TopicToFetch, partition: PartitionIndex| {
-            let slot = known.and_then(|known| known.get(&asked.topic)?.get(&partition));
-            let value = slot.and_then(|slot| slot.committed.clone());
-            let is_other = |offset: &CommittedOffset| {
-                !asked.topic_id.is_zero()
+        let fetch_partition = |requested: &TopicToFetch, partition: PartitionIndex| {
+            let entry = group_offsets
+                .and_then(|group_offsets| group_offsets.get(&requested.topic)?.get(&partition));
+            let value = entry.and_then(|entry| entry.committed.clone());
+            let has_other_topic_id = |offset: &CommittedOffset| {
+                !requested.topic_id.is_zero()
                     && !offset.topic_id.is_zero()
-                    && asked.topic_id != offset.topic_id
+                    && requested.topic_id != offset.topic_id
             };
             FetchedOffset {
                 partition,
-                value: value.filter(|offset| !is_other(offset)),
-                is_unstable: slot.is_some_and(is_unstable),
+                value: value.filter(|offset| !has_other_topic_id(offset)),
+                is_unstable: entry.is_some_and(is_unstable),
             }
         };
-        let fetched = topics.iter().map(|asked| FetchedTopic {
-            topic: asked.topic.clone(),
-            partitions: asked
+        let fetched = topics.iter().map(|requested| FetchedTopic {
+            topic: requested.topic.clone(),
+            partitions: requested
                 .partitions
                 .iter()
-                .map(|&partition| one(asked, partition))
+                .map(|&partition| fetch_partition(requested, partition))
                 .collect(),
         });
         fetched.collect()
@@ -216,18 +215,11 @@ pub(crate) fn tombstone(
 
 /// Returns tombstones for all offsets of a group.
 pub(crate) fn tombstones(group: &GroupId, offsets: Option<&GroupOffsets>) -> Vec<GroupRecord> {
-    let slots = offsets
+    let entries = offsets
         .into_iter()
         .flatten()
-        .flat_map(|(topic, slots)| slots.keys().map(move |slot| (topic, *slot)));
-    slots
+        .flat_map(|(topic, entries)| entries.keys().map(move |entry| (topic, *entry)));
+    entries
         .map(|(topic, partition)| tombstone(group, topic, partition))
         .collect()
 }
-// RENAME all place sequence
-// RENAME all known group_offsets
-// RENAME all one fetch_partition
-// RENAME all asked requested
-// RENAME all is_other has_other_topic_id
-// RENAME all slot entry
-// RENAME all slots entries

@@ -31,9 +31,9 @@ impl Offsets {
         };
         self.last_sequence += 1;
         let key = (group.clone(), topic.clone(), *partition);
-        let held = self.transactions.entry(producer).or_default();
-        let earlier = held.insert(key, (self.last_sequence, value.clone()));
-        let slot = self.slot(group, topic, *partition);
+        let offsets = self.transactions.entry(producer).or_default();
+        let earlier = offsets.insert(key, (self.last_sequence, value.clone()));
+        let slot = self.entry_mut(group, topic, *partition);
         slot.writes_pending -= u32::from(origin == RecordOrigin::PendingWrite);
         slot.transactions += u32::from(earlier.is_none());
     }
@@ -41,12 +41,12 @@ impl Offsets {
     /// Ends a transaction. On commit its offsets take effect, unless a later record has superseded
     /// them.
     pub(crate) fn complete_transaction(&mut self, producer: ProducerId, is_committed: bool) {
-        let held = self.transactions.remove(&producer).unwrap_or_default();
-        for ((group, topic, partition), (place, value)) in held {
-            let slot = self.slot(&group, &topic, partition);
+        let offsets = self.transactions.remove(&producer).unwrap_or_default();
+        for ((group, topic, partition), (sequence, value)) in offsets {
+            let slot = self.entry_mut(&group, &topic, partition);
             slot.transactions -= 1;
-            if is_committed && place > slot.sequence {
-                slot.sequence = place;
+            if is_committed && sequence > slot.sequence {
+                slot.sequence = sequence;
                 slot.committed = Some(value);
             }
             self.remove_if_empty(&group, &topic, partition);
@@ -61,12 +61,10 @@ impl Offsets {
         partition: PartitionIndex,
     ) {
         let key = (group.clone(), topic.clone(), partition);
-        for held in self.transactions.values_mut() {
-            held.remove(&key);
+        for offsets in self.transactions.values_mut() {
+            offsets.remove(&key);
         }
-        self.transactions.retain(|_, held| !held.is_empty());
-        self.slot(group, topic, partition).transactions = 0;
+        self.transactions.retain(|_, offsets| !offsets.is_empty());
+        self.entry_mut(group, topic, partition).transactions = 0;
     }
 }
-// RENAME all held offsets
-// RENAME all place sequence

@@ -81,7 +81,7 @@ impl History {
         });
         let clients = clients.collect();
         Self {
-            simulation: Simulation::with(settings),
+            simulation: Simulation::with_settings(settings),
             random,
             clients,
             owners: BTreeMap::new(),
@@ -106,11 +106,11 @@ impl History {
             7..15 => {
                 let end = self.simulation.log.records.len();
                 let start = self.simulation.high_watermark;
-                let further = self
+                let advance = self
                     .random
                     .below(u64::try_from(end - start + 1).expect("small"));
                 self.simulation
-                    .commit_to(start + usize::try_from(further).expect("small"));
+                    .commit_to(start + usize::try_from(advance).expect("small"));
             }
             _ => {
                 let client = usize::try_from(self.random.below(6)).expect("small");
@@ -144,8 +144,8 @@ impl History {
     }
 
     fn act(&mut self, number: usize) {
-        let doing = self.clients[number].state.clone();
-        match doing {
+        let state = self.clients[number].state.clone();
+        match state {
             ClientState::Idle => self.start_join(number),
             ClientState::Joining(ticket) => self.on_join(number, ticket),
             ClientState::Syncing(ticket, joined) => self.on_sync(number, ticket, joined),
@@ -180,7 +180,7 @@ impl History {
 
     fn start_join(&mut self, number: usize) {
         let client = &self.clients[number];
-        let mut request = join(&format!("client{number}"), client.member.as_str());
+        let mut request = join_request(&format!("client{number}"), client.member.as_str());
         request.instance.clone_from(&client.instance);
         request.random = Uuid::from_u128(u128::from(self.random.next()));
         if self.random.one_in(4) {
@@ -197,9 +197,9 @@ impl History {
                     self.start_join(number);
                 }
             }
-            Some(GroupResponse::Join(Err(refused))) => {
-                self.clients[number].member = match refused.error {
-                    GroupError::MemberIdRequired => refused.member,
+            Some(GroupResponse::Join(Err(failure))) => {
+                self.clients[number].member = match failure.error {
+                    GroupError::MemberIdRequired => failure.member,
                     GroupError::UnknownMember | GroupError::FencedInstance => MemberId::default(),
                     _ => self.clients[number].member.clone(),
                 };
@@ -207,24 +207,24 @@ impl History {
             }
             Some(GroupResponse::Join(Ok(joined))) => {
                 self.clients[number].member = joined.member.clone();
-                let mut given: BTreeMap<&MemberId, String> = BTreeMap::new();
+                let mut assignments: BTreeMap<&MemberId, String> = BTreeMap::new();
                 if !joined.skip_assignment && !joined.members.is_empty() {
                     for partition in 0..PARTITIONS {
-                        let place = self
+                        let index = self
                             .random
                             .below(u64::try_from(joined.members.len()).expect("small"));
-                        let owner = &joined.members[usize::try_from(place).expect("small")].member;
-                        given
+                        let owner = &joined.members[usize::try_from(index).expect("small")].member;
+                        assignments
                             .entry(owner)
                             .or_default()
                             .push_str(&format!("{partition} "));
                     }
                 }
-                let given: Vec<(&MemberId, &str)> = given
+                let assignments: Vec<(&MemberId, &str)> = assignments
                     .iter()
                     .map(|(id, text)| (*id, text.as_str()))
                     .collect();
-                let sync = self.simulation.sync(&joined, &given);
+                let sync = self.simulation.sync(&joined, &assignments);
                 self.clients[number].state = ClientState::Syncing(sync, joined);
             }
             Some(other) => panic!("unexpected JoinGroup response: {other:?}"),
@@ -358,8 +358,3 @@ fn random_histories_preserve_invariants() {
         "the histories made too little progress: {owned} owners, {committed} offsets"
     );
 }
-// RENAME all doing state
-// RENAME all refused failure
-// RENAME all given assignments
-// RENAME all place index
-// RENAME all further advance

@@ -7,15 +7,14 @@ use crate::*;
 
 /// Builds a JoinGroup request for a static member. `member` may be empty.
 fn join_static(instance: &str, member: &str, random: u128) -> Join {
-    let mut request = join("client", member);
+    let mut request = join_request("client", member);
     request.instance = Some(instance.into());
     request.random = types::Uuid::from_u128(random);
     request
 }
 
 /// Forms a stable group of two static members and one dynamic member.
-// RENAME with_static_members form_group_with_static_members
-fn with_static_members(simulation: &mut Simulation) -> Vec<JoinSuccess> {
+fn form_group_with_static_members(simulation: &mut Simulation) -> Vec<JoinSuccess> {
     let tickets = [
         simulation.join(join_static("a", "", 1)),
         simulation.join(join_static("b", "", 2)),
@@ -54,7 +53,7 @@ fn new_member_triggers_rebalance_of_stable_group() {
     );
     let tickets: Vec<_> = members
         .iter()
-        .map(|member| simulation.join(join("any", member.member.as_str())))
+        .map(|member| simulation.join(join_request("any", member.member.as_str())))
         .chain([fourth])
         .collect();
     let members: Vec<JoinSuccess> = tickets
@@ -97,8 +96,8 @@ fn initial_rebalance_delay_extends_while_members_arrive() {
 fn pending_member_blocks_rebalance_until_session_timeout() {
     let mut simulation = Simulation::new();
     let members = simulation.form_stable_group(&["a"]);
-    simulation.join(join("late", ""));
-    let ticket = simulation.join(join("a", members[0].member.as_str()));
+    simulation.join(join_request("late", ""));
+    let ticket = simulation.join(join_request("a", members[0].member.as_str()));
     assert!(simulation.is_pending(ticket));
     simulation.advance_seconds(10);
     assert_eq!(simulation.expect_joined(ticket).generation, Generation(2));
@@ -121,7 +120,7 @@ fn member_without_heartbeats_is_removed_and_others_rejoin() {
     assert_eq!(simulation.state(), Some(GroupState::PreparingRebalance));
     let tickets: Vec<_> = members[..2]
         .iter()
-        .map(|member| simulation.join(join("x", member.member.as_str())))
+        .map(|member| simulation.join(join_request("x", member.member.as_str())))
         .collect();
     assert!(
         tickets
@@ -134,7 +133,7 @@ fn member_without_heartbeats_is_removed_and_others_rejoin() {
 fn session_expiry_during_rebalance_completes_join_phase() {
     let mut simulation = Simulation::new();
     let members = simulation.form_stable_group(&["a", "b"]);
-    let ticket = simulation.join(join("a", members[0].leader.as_str()));
+    let ticket = simulation.join(join_request("a", members[0].leader.as_str()));
     assert!(
         simulation.is_pending(ticket),
         "the leader joins again, the other is silent"
@@ -178,7 +177,7 @@ fn new_leader_is_elected_when_leader_leaves() {
         simulation.leave(&[(leader.as_str(), None), ("nobody", None)]),
         [None, Some(GroupError::UnknownMember)]
     );
-    let ticket = simulation.join(join("x", other.member.as_str()));
+    let ticket = simulation.join(join_request("x", other.member.as_str()));
     let joined = simulation.expect_joined(ticket);
     assert_eq!(
         (joined.leader, joined.members.len()),
@@ -196,8 +195,8 @@ fn empty_group_keeps_its_generation_counter() {
         .collect();
     assert_eq!(simulation.leave(&ids), [None, None]);
     assert_eq!(simulation.state(), Some(GroupState::Empty));
-    let again = simulation.form_stable_group(&["c"]);
-    assert_eq!(again[0].generation, Generation(3));
+    let rejoined = simulation.form_stable_group(&["c"]);
+    assert_eq!(rejoined[0].generation, Generation(3));
 }
 
 #[test]
@@ -221,7 +220,7 @@ fn member_that_never_syncs_is_removed() {
         simulation.heartbeat(&leader.member, leader.generation),
         Err(GroupError::UnknownMember)
     );
-    let ticket = simulation.join(join("x", other.member.as_str()));
+    let ticket = simulation.join(join_request("x", other.member.as_str()));
     assert_eq!(simulation.expect_joined(ticket).leader, other.member);
 }
 
@@ -255,7 +254,7 @@ fn assignment_of_superseded_generation_is_ignored() {
     );
     simulation.commit_all();
     assert_eq!(simulation.state(), Some(GroupState::PreparingRebalance));
-    let first = simulation.join(join("a", member.as_str()));
+    let first = simulation.join(join_request("a", member.as_str()));
     assert_eq!(simulation.expect_joined(first).generation, Generation(2));
     assert_eq!(simulation.expect_joined(second).generation, Generation(2));
 }
@@ -270,14 +269,14 @@ fn failed_assignment_write_triggers_rebalance() {
     let sync = simulation.sync(&joined, &[(&joined.member, "all")]);
     assert_eq!(simulation.sync_result(sync), Err(GroupError::NotAvailable));
     simulation.log.append_error = None;
-    let again = simulation.join(join("a", member.as_str()));
-    assert_eq!(simulation.expect_joined(again).generation, Generation(2));
+    let rejoined = simulation.join(join_request("a", member.as_str()));
+    assert_eq!(simulation.expect_joined(rejoined).generation, Generation(2));
 }
 
 #[test]
 fn restarted_static_member_rejoins_without_rebalance() {
     let mut simulation = Simulation::new();
-    let members = with_static_members(&mut simulation);
+    let members = form_group_with_static_members(&mut simulation);
     let old = &members[0].member;
     let ticket = simulation.join(join_static("a", "", 3));
     let joined = simulation.expect_joined(ticket);
@@ -316,7 +315,7 @@ fn restarted_static_member_rejoins_without_rebalance() {
 #[test]
 fn static_member_keeps_old_id_if_write_fails() {
     let mut simulation = Simulation::new();
-    let members = with_static_members(&mut simulation);
+    let members = form_group_with_static_members(&mut simulation);
     simulation.log.append_error = Some(WriteFailure::NotAvailable);
     let ticket = simulation.join(join_static("a", "", 3));
     assert_eq!(
@@ -355,11 +354,11 @@ fn replaced_static_member_survives_long_rebalance() {
     );
     for _ in 0..7 {
         simulation.advance_seconds(4);
-        let answer = simulation.heartbeat(&slow, Generation(1));
-        assert_eq!(answer, Err(GroupError::RebalanceInProgress));
+        let result = simulation.heartbeat(&slow, Generation(1));
+        assert_eq!(result, Err(GroupError::RebalanceInProgress));
         assert!(simulation.is_pending(second));
     }
-    let slow = simulation.join(join("slow", slow.as_str()));
+    let slow = simulation.join(join_request("slow", slow.as_str()));
     assert_eq!(simulation.expect_joined(slow).generation, Generation(2));
     assert_eq!(simulation.expect_joined(second).generation, Generation(2));
 }
@@ -367,7 +366,7 @@ fn replaced_static_member_survives_long_rebalance() {
 #[test]
 fn absent_static_member_stays_in_group_after_rebalance() {
     let mut simulation = Simulation::new();
-    let members = with_static_members(&mut simulation);
+    let members = form_group_with_static_members(&mut simulation);
     let mut request = join_static("b", members[1].member.as_str(), 9);
     request.protocols[0].metadata = subscription(&["t", "u"]);
     let ticket = simulation.join(request);
@@ -375,8 +374,8 @@ fn absent_static_member_stays_in_group_after_rebalance() {
     for _ in 0..9 {
         simulation.advance_seconds(4);
         let _ = simulation.heartbeat(&members[0].member, Generation(1));
-        dynamic =
-            dynamic.or_else(|| Some(simulation.join(join("dynamic", members[2].member.as_str()))));
+        dynamic = dynamic
+            .or_else(|| Some(simulation.join(join_request("dynamic", members[2].member.as_str()))));
     }
     let joined = simulation.expect_joined(ticket);
     assert_eq!(joined.generation, Generation(2));
@@ -395,7 +394,7 @@ fn absent_static_member_stays_in_group_after_rebalance() {
 #[test]
 fn static_member_can_be_removed_by_instance_id() {
     let mut simulation = Simulation::new();
-    with_static_members(&mut simulation);
+    form_group_with_static_members(&mut simulation);
     assert_eq!(
         simulation.leave(&[("", Some("a")), ("", Some("z"))]),
         [None, Some(GroupError::UnknownMember)]
@@ -405,12 +404,12 @@ fn static_member_can_be_removed_by_instance_id() {
 
 #[test]
 fn full_group_rejects_new_member() {
-    let mut simulation = Simulation::with(GroupSettings {
+    let mut simulation = Simulation::with_settings(GroupSettings {
         members_max: 2,
         ..GroupSettings::default()
     });
     simulation.form_stable_group(&["a", "b"]);
-    let ticket = simulation.join(join("c", ""));
+    let ticket = simulation.join(join_request("c", ""));
     assert_eq!(
         simulation.expect_join_failure(ticket).error,
         GroupError::GroupFull { members_max: 2 }
@@ -420,7 +419,7 @@ fn full_group_rejects_new_member() {
 #[test]
 fn invalid_join_requests_are_rejected() {
     let mut simulation = Simulation::new();
-    let mut request = join("a", "");
+    let mut request = join_request("a", "");
     request.session_timeout_ms = 5_999;
     let ticket = simulation.join(request);
     assert!(matches!(
@@ -430,21 +429,21 @@ fn invalid_join_requests_are_rejected() {
             ..
         }
     ));
-    let mut request = join("a", "");
+    let mut request = join_request("a", "");
     request.group = "".into();
     let ticket = simulation.join(request);
     assert_eq!(
         simulation.expect_join_failure(ticket).error,
         GroupError::InvalidGroupId
     );
-    let mut request = join("a", "");
+    let mut request = join_request("a", "");
     request.protocols.clear();
     let ticket = simulation.join(request);
     assert_eq!(
         simulation.expect_join_failure(ticket).error,
         GroupError::InconsistentProtocol
     );
-    let ticket = simulation.join(join("a", "unheard-of"));
+    let ticket = simulation.join(join_request("a", "unheard-of"));
     assert_eq!(
         simulation.expect_join_failure(ticket).error,
         GroupError::UnknownMember
@@ -456,14 +455,14 @@ fn invalid_join_requests_are_rejected() {
     );
 
     simulation.form_stable_group(&["a"]);
-    let mut request = join("b", "");
+    let mut request = join_request("b", "");
     request.protocol_type = "connect".into();
     let ticket = simulation.join(request);
     assert_eq!(
         simulation.expect_join_failure(ticket).error,
         GroupError::InconsistentProtocol
     );
-    let mut request = join("b", "");
+    let mut request = join_request("b", "");
     request.protocols = protocols(&["sticky"]);
     let ticket = simulation.join(request);
     assert_eq!(
@@ -481,10 +480,10 @@ fn common_protocol_with_most_votes_is_selected() {
         ("b", ["z", "y", "w"]),
         ("c", ["y", "z", "x"]),
     ] {
-        let mut request = join(client, "");
+        let mut request = join_request(client, "");
         request.protocols = protocols(&names);
-        let promised = simulation.join(request.clone());
-        request.member = simulation.expect_join_failure(promised).member;
+        let first_join = simulation.join(request.clone());
+        request.member = simulation.expect_join_failure(first_join).member;
         tickets.push(simulation.join(request));
     }
     simulation.advance_seconds(7);
@@ -505,10 +504,10 @@ fn unchanged_rejoin_triggers_rebalance_only_for_leader() {
         .expect("two members")
         .member
         .clone();
-    let ticket = simulation.join(join("x", follower.as_str()));
+    let ticket = simulation.join(join_request("x", follower.as_str()));
     assert_eq!(simulation.expect_joined(ticket).generation, Generation(1));
     assert_eq!(simulation.state(), Some(GroupState::Stable));
-    let ticket = simulation.join(join("x", leader.as_str()));
+    let ticket = simulation.join(join_request("x", leader.as_str()));
     assert!(simulation.is_pending(ticket));
     assert_eq!(simulation.state(), Some(GroupState::PreparingRebalance));
 }
@@ -550,19 +549,15 @@ fn pending_requests_fail_when_leadership_is_lost() {
     let (_, a) = simulation.join_new_member("a");
     simulation.auto_commit = false;
     let commit = simulation.commit("", -1, &[("t", 0, 1)]);
-    let reported = simulation.resign();
+    let failed = simulation.resign();
     // A non-member's commit to a non-empty group is rejected immediately.
     assert_eq!(
         simulation.commit_result(commit),
         Some(Err(GroupError::UnknownMember))
     );
-    assert_eq!(reported, [a]);
+    assert_eq!(failed, [a]);
     assert_eq!(
         simulation.expect_join_failure(a).error,
         GroupError::NotCoordinator
     );
 }
-// RENAME all answer result
-// RENAME all promised first_join
-// RENAME all reported failed
-// RENAME all again rejoined

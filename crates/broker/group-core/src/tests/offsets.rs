@@ -95,7 +95,7 @@ fn only_members_of_current_generation_can_commit() {
         "a member may commit before it rejoins"
     );
     for member in [a, b] {
-        simulation.join(join("x", member));
+        simulation.join(join_request("x", member));
     }
     let ticket = simulation.commit(a, 1, &[("t", 0, 7)]);
     assert_eq!(
@@ -126,13 +126,13 @@ fn offset_commit_extends_session() {
 
 #[test]
 fn oversized_metadata_fails_only_its_partition() {
-    let mut simulation = Simulation::with(GroupSettings {
+    let mut simulation = Simulation::with_settings(GroupSettings {
         offset_metadata_max: 4,
         ..GroupSettings::default()
     });
-    let mut long = to_commit("t", 0, 1);
+    let mut long = offset_to_commit("t", 0, 1);
     long.metadata = "12345".into();
-    let mut wide = to_commit("t", 1, 1);
+    let mut wide = offset_to_commit("t", 1, 1);
     wide.metadata = "ääää".into();
     let request = Commit {
         group: GROUP.into(),
@@ -301,10 +301,10 @@ fn offset_retention_starts_when_group_becomes_empty() {
     let members = simulation.form_stable_group(&["a"]);
     let member = members[0].member.as_str();
     simulation.commit(member, 1, &[("t", 0, 1)]);
-    let mut lived = 0;
-    while lived < WEEK_SECONDS + 1200 {
+    let mut elapsed = 0;
+    while elapsed < WEEK_SECONDS + 1200 {
         simulation.advance_seconds(9);
-        lived += 9;
+        elapsed += 9;
         assert_eq!(
             simulation.heartbeat(&members[0].member, Generation(1)),
             Ok(())
@@ -349,10 +349,9 @@ fn client_retention_overrides_broker_retention() {
         instance: None,
         generation: Generation::NONE,
         retention_ms: Some(60_000),
-        offsets: vec![to_commit("t", 0, 1)],
+        offsets: vec![offset_to_commit("t", 0, 1)],
     };
     simulation.run(|groups, step| groups.commit(Ticket(99), request, step));
     simulation.advance_seconds(601);
     assert_eq!(simulation.fetch("t", 0), None);
 }
-// RENAME all lived elapsed

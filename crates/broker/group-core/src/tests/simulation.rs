@@ -39,8 +39,8 @@ pub(super) struct MemoryLog {
 
 impl Log<Groups> for MemoryLog {
     fn append(&mut self, records: &[GroupRecord]) -> Result<AppendedBatch, WriteFailure> {
-        if let Some(why) = self.append_error {
-            return Err(why);
+        if let Some(failure) = self.append_error {
+            return Err(failure);
         }
         self.records.extend_from_slice(records);
         Ok(self.written())
@@ -53,21 +53,21 @@ impl Log<Groups> for MemoryLog {
     ) -> Result<AppendedBatch, WriteFailure> {
         let first = self.records.len();
         let written = self.append(records)?;
-        let places = first..self.records.len();
-        let noted = places.map(|place| (place, TransactionalEntry::Record(producer.id)));
-        self.transactions.extend(noted);
+        let indexes = first..self.records.len();
+        let entries = indexes.map(|index| (index, TransactionalEntry::Record(producer.id)));
+        self.transactions.extend(entries);
         Ok(written)
     }
 
     fn append_marker(&mut self, end: &TransactionEnd) -> Result<AppendedBatch, WriteFailure> {
-        let place = self.records.len();
-        let nothing = GroupRecord::Group {
+        let index = self.records.len();
+        let placeholder = GroupRecord::Group {
             group: "".into(),
             value: None,
         };
-        let written = self.append(&[nothing])?;
+        let written = self.append(&[placeholder])?;
         let end = TransactionalEntry::End(end.producer.id, end.committed);
-        self.transactions.insert(place, end);
+        self.transactions.insert(index, end);
         Ok(written)
     }
 }
@@ -103,11 +103,10 @@ pub(super) struct Simulation {
 
 impl Simulation {
     pub(super) fn new() -> Self {
-        Self::with(GroupSettings::default())
+        Self::with_settings(GroupSettings::default())
     }
 
-    // RENAME with with_settings
-    pub(super) fn with(settings: GroupSettings) -> Self {
+    pub(super) fn with_settings(settings: GroupSettings) -> Self {
         let mut simulation = Self {
             coordinator: Coordinator::new(Groups::new(settings.clone()), COMMIT_TIMEOUT),
             settings,
@@ -132,19 +131,19 @@ impl Simulation {
 
     /// Runs an operation on the shard.
     pub(super) fn run(&mut self, act: impl FnOnce(&mut Groups, &mut Step<'_, Groups>)) {
-        let answers = self.coordinator.execute(self.now, &mut self.log, act);
-        self.collect_responses(answers);
+        let responses = self.coordinator.execute(self.now, &mut self.log, act);
+        self.collect_responses(responses);
         if self.auto_commit {
             self.commit_all();
         }
     }
 
-    pub(super) fn collect_responses(&mut self, answers: Responses<Groups>) {
-        for (ticket, answer) in answers {
-            if let GroupResponse::Join(Ok(joined)) = &answer {
+    pub(super) fn collect_responses(&mut self, responses: Responses<Groups>) {
+        for (ticket, response) in responses {
+            if let GroupResponse::Join(Ok(joined)) = &response {
                 self.generations.push(joined.generation);
             }
-            let previous = self.responses.insert(ticket, answer);
+            let previous = self.responses.insert(ticket, response);
             assert!(previous.is_none(), "{ticket:?} got two responses");
         }
     }
@@ -155,10 +154,10 @@ impl Simulation {
 
     pub(super) fn commit_to(&mut self, end: usize) {
         self.high_watermark = end;
-        let answers = self
+        let responses = self
             .coordinator
             .on_high_watermark(self.now, offset(end), &mut self.log);
-        self.collect_responses(answers);
+        self.collect_responses(responses);
         if self.auto_commit && self.high_watermark < self.log.records.len() {
             self.commit_all();
         }
@@ -179,8 +178,8 @@ impl Simulation {
             if self.coordinator.next_deadline() > next {
                 break;
             }
-            let answers = self.coordinator.tick(self.now, &mut self.log);
-            self.collect_responses(answers);
+            let responses = self.coordinator.tick(self.now, &mut self.log);
+            self.collect_responses(responses);
             if self.auto_commit {
                 self.commit_all();
             }
@@ -199,18 +198,18 @@ impl Simulation {
     /// Gives up leadership and returns the tickets of the requests that failed as a result.
     pub(super) fn resign(&mut self) -> Vec<Ticket> {
         let next = Coordinator::new(Groups::new(self.settings.clone()), COMMIT_TIMEOUT);
-        let answers = std::mem::replace(&mut self.coordinator, next).resign(self.now);
-        let answered = answers.iter().map(|(ticket, _)| *ticket).collect();
-        self.collect_responses(answers);
-        answered
+        let responses = std::mem::replace(&mut self.coordinator, next).resign(self.now);
+        let tickets = responses.iter().map(|(ticket, _)| *ticket).collect();
+        self.collect_responses(responses);
+        tickets
     }
 
     /// Reloads the shard from the committed part of the log, as a new leader would.
     pub(super) fn restart(&mut self) {
         self.log.records.truncate(self.high_watermark);
         let mut groups = Groups::new(self.settings.clone());
-        for (place, record) in self.log.records.iter().enumerate() {
-            match self.log.transactions.get(&place) {
+        for (index, record) in self.log.records.iter().enumerate() {
+            match self.log.transactions.get(&index) {
                 None => groups.replay(record, None),
                 Some(TransactionalEntry::Record(producer)) => {
                     groups.replay(record, Some(*producer))
@@ -274,13 +273,13 @@ impl Simulation {
 
     pub(super) fn leave(&mut self, members: &[(&str, Option<&str>)]) -> Vec<Option<GroupError>> {
         let ticket = self.ticket();
-        let one = |(member, instance): &(&str, Option<&str>)| LeavingMember {
+        let to_member = |(member, instance): &(&str, Option<&str>)| LeavingMember {
             member: (*member).into(),
             instance: instance.map(InstanceId::new),
         };
         let request = Leave {
             group: GROUP.into(),
-            members: members.iter().map(one).collect(),
+            members: members.iter().map(to_member).collect(),
         };
         self.run(|groups, step| groups.leave(ticket, &request, step));
         match self.responses.get(&ticket) {
@@ -306,7 +305,7 @@ impl Simulation {
             retention_ms: None,
             offsets: offsets
                 .iter()
-                .map(|(topic, partition, offset)| to_commit(topic, *partition, *offset))
+                .map(|(topic, partition, offset)| offset_to_commit(topic, *partition, *offset))
                 .collect(),
         };
         self.run(|groups, step| groups.commit(ticket, request, step));
@@ -327,7 +326,7 @@ impl Simulation {
             instance: None,
             generation: Generation(generation),
             retention_ms: None,
-            offsets: vec![to_commit(offset.0, offset.1, offset.2)],
+            offsets: vec![offset_to_commit(offset.0, offset.1, offset.2)],
         };
         let producer = producer_with_id(producer);
         self.run(|groups, step| groups.commit_in_transaction(ticket, producer, request, step));
@@ -459,7 +458,7 @@ impl Simulation {
     #[track_caller]
     pub(super) fn expect_join_failure(&self, ticket: Ticket) -> JoinFailure {
         match self.responses.get(&ticket) {
-            Some(GroupResponse::Join(Err(refused))) => refused.clone(),
+            Some(GroupResponse::Join(Err(failure))) => failure.clone(),
             other => panic!("{ticket:?} was not rejected: {other:?}"),
         }
     }
@@ -477,11 +476,11 @@ impl Simulation {
 
     /// Obtains a member ID for a dynamic member and joins with it, leaving the request pending.
     pub(super) fn join_new_member(&mut self, client: &str) -> (MemberId, Ticket) {
-        let first = self.join(join(client, ""));
-        let refused = self.expect_join_failure(first);
-        assert_eq!(refused.error, GroupError::MemberIdRequired);
-        let second = self.join(join(client, refused.member.as_str()));
-        (refused.member, second)
+        let first = self.join(join_request(client, ""));
+        let failure = self.expect_join_failure(first);
+        assert_eq!(failure.error, GroupError::MemberIdRequired);
+        let second = self.join(join_request(client, failure.member.as_str()));
+        (failure.member, second)
     }
 
     /// Forms a stable group of these clients. Each member's assignment is its own ID.
@@ -547,8 +546,7 @@ pub(super) fn subscription(topics: &[&str]) -> Bytes {
 
 /// Builds a JoinGroup request for topic `t` with the `range` assignor, a 10 s session timeout and a
 /// 30 s rebalance timeout.
-// RENAME join join_request
-pub(super) fn join(client: &str, member: &str) -> Join {
+pub(super) fn join_request(client: &str, member: &str) -> Join {
     let random = client.bytes().fold(7_u128, |sum, byte| {
         sum.wrapping_mul(0x1_0001).wrapping_add(u128::from(byte))
     });
@@ -581,8 +579,7 @@ pub(super) fn protocols(names: &[&str]) -> Vec<JoinProtocol> {
         .collect()
 }
 
-// RENAME to_commit offset_to_commit
-pub(super) fn to_commit(topic: &str, partition: i32, offset: i64) -> OffsetToCommit {
+pub(super) fn offset_to_commit(topic: &str, partition: i32, offset: i64) -> OffsetToCommit {
     OffsetToCommit {
         topic: TopicName::trusted(topic),
         topic_id: Uuid::ZERO,
@@ -592,13 +589,3 @@ pub(super) fn to_commit(topic: &str, partition: i32, offset: i64) -> OffsetToCom
         metadata: "".into(),
     }
 }
-// RENAME all why failure
-// RENAME all answers responses
-// RENAME all answer response
-// RENAME all answered tickets
-// RENAME all refused failure
-// RENAME all place index
-// RENAME all places indexes
-// RENAME all noted entries
-// RENAME all nothing placeholder
-// RENAME all one to_member

@@ -105,18 +105,17 @@ fn offset_deletion_discards_pending_transactional_offsets() {
 
 #[test]
 fn open_transaction_prevents_offset_and_group_expiry() {
-    // RENAME WEEKS_SECONDS TWO_WEEKS_SECONDS
-    const WEEKS_SECONDS: u64 = 2 * 7 * 24 * 60 * 60;
+    const TWO_WEEKS_SECONDS: u64 = 2 * 7 * 24 * 60 * 60;
     let mut simulation = Simulation::new();
     simulation.commit("", -1, &[("t", 0, 1)]);
     simulation.commit_in_transaction(7, NO_MEMBER, ("t", 0, 5));
-    simulation.advance_seconds(WEEKS_SECONDS);
+    simulation.advance_seconds(TWO_WEEKS_SECONDS);
     assert_eq!(
         (simulation.fetch("t", 0), simulation.state()),
         (Some(1), Some(GroupState::Empty))
     );
     simulation.end_transaction(7, false);
-    simulation.advance_seconds(WEEKS_SECONDS);
+    simulation.advance_seconds(TWO_WEEKS_SECONDS);
     assert_eq!((simulation.fetch("t", 0), simulation.state()), (None, None));
 }
 
@@ -130,15 +129,18 @@ fn transactional_commit_from_stale_generation_is_rejected() {
     );
     let members = simulation.form_stable_group(&["a"]);
     let member = members[0].member.as_str();
-    for (who, outcome) in [
+    for (sender, outcome) in [
         ((member, 1), Ok(())),
         ((member, 0), Err(GroupError::IllegalGeneration)),
         (("stranger", 1), Err(GroupError::UnknownMember)),
         // Producers that predate KIP-447 send no member ID or generation.
         (("", -1), Ok(())),
     ] {
-        let ticket = simulation.commit_in_transaction(7, who, ("t", 0, 5));
-        assert_eq!(simulation.commit_result(ticket), Some(outcome), "{who:?}");
+        let ticket = simulation.commit_in_transaction(7, sender, ("t", 0, 5));
+        assert_eq!(
+            simulation.commit_result(ticket),
+            Some(outcome),
+            "{sender:?}"
+        );
     }
 }
-// RENAME all who sender

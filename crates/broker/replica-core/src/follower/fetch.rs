@@ -35,8 +35,7 @@ pub enum FollowerAction {
     /// Fetch again after a backoff.
     Retry,
     /// Stop fetching until newer metadata arrives.
-    // RENAME Park AwaitMetadata
-    Park,
+    AwaitMetadata,
 }
 
 impl Replica {
@@ -55,7 +54,7 @@ impl Replica {
         diverging: Option<DivergingEpoch>,
         first_offset: Option<Offset>,
         leader_log_start: Offset,
-        own_epochs: &LeaderEpochs,
+        local_epochs: &LeaderEpochs,
     ) -> FollowerAction {
         let current = self.check_epoch(fetch_epoch) == EpochCheck::Current;
         let Role::Follower(follower) = &self.role else {
@@ -66,7 +65,7 @@ impl Replica {
         }
         let leader_starts_later = self.offsets.log_start < leader_log_start;
         if let Some(diverging) = diverging {
-            let offset = diverging.truncation_offset(own_epochs, self.offsets.log_end);
+            let offset = diverging.truncation_offset(local_epochs, self.offsets.log_end);
             if leader_starts_later && offset <= leader_log_start {
                 return FollowerAction::Restart(leader_log_start);
             }
@@ -108,8 +107,8 @@ impl Replica {
         }
         match rejection {
             FetchRejection::FencedLeaderEpoch => {
-                follower.parked = true;
-                FollowerAction::Park
+                follower.awaiting_metadata = true;
+                FollowerAction::AwaitMetadata
             }
             FetchRejection::OffsetOutOfRange {
                 leader_log_start,
@@ -140,11 +139,10 @@ impl Replica {
         };
         follower.log_matches_leader = true;
         follower.lag = (high_watermark - self.offsets.log_end).max(0);
-        self.on_log_start(log_start);
+        self.advance_log_start(log_start);
         let before = self.offsets.high_watermark;
         self.offsets.high_watermark =
             high_watermark.clamp(self.offsets.log_start, self.offsets.log_end);
         (self.offsets.high_watermark != before).then_some(self.offsets.high_watermark)
     }
 }
-// RENAME all own_epochs local_epochs

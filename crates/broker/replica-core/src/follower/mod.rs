@@ -12,8 +12,7 @@ pub use truncate::DivergingEpoch;
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Follower {
     leader: BrokerId,
-    // RENAME parked awaiting_metadata
-    parked: bool,
+    awaiting_metadata: bool,
     /// Whether a fetch in this leader epoch has confirmed that the leader had this log's last
     /// record, and therefore all earlier ones.
     log_matches_leader: bool,
@@ -24,7 +23,7 @@ impl Follower {
     pub(crate) fn new(leader: BrokerId) -> Self {
         Self {
             leader,
-            parked: false,
+            awaiting_metadata: false,
             log_matches_leader: false,
             lag: 0,
         }
@@ -46,8 +45,7 @@ impl Follower {
     /// Returns whether fetching is suspended until newer metadata arrives, because the leader has
     /// fenced this follower's leader epoch.
     #[must_use]
-    // RENAME is_parked is_awaiting_metadata
-    pub fn is_parked(&self) -> bool {
-        self.parked
+    pub fn is_awaiting_metadata(&self) -> bool {
+        self.awaiting_metadata
     }
 }

@@ -17,16 +17,14 @@ impl DivergingEpoch {
     /// follower that lacks the leader's epoch truncates to the end of its largest earlier epoch and
     /// fetches again.
     #[must_use]
-    pub fn truncation_offset(&self, own: &LeaderEpochs, own_end: Offset) -> Offset {
-        let Some(own) = own.end_offset_for(self.epoch, own_end) else {
-            return self.end_offset.min(own_end);
+    pub fn truncation_offset(&self, local: &LeaderEpochs, local_end: Offset) -> Offset {
+        let Some(local) = local.end_offset_for(self.epoch, local_end) else {
+            return self.end_offset.min(local_end);
         };
-        if own.epoch == self.epoch {
-            self.end_offset.min(own.end_offset).min(own_end)
+        if local.epoch == self.epoch {
+            self.end_offset.min(local.end_offset).min(local_end)
         } else {
-            own.end_offset.min(own_end)
+            local.end_offset.min(local_end)
         }
     }
 }
-// RENAME all own local
-// RENAME all own_end local_end

@@ -95,20 +95,20 @@ impl Replica {
     pub fn ack_outcome(
         &self,
         condition: AckCondition,
-        until: Offset,
-        written_under: types::LeaderEpoch,
+        end_offset: Offset,
+        write_epoch: types::LeaderEpoch,
     ) -> AckOutcome {
         let leader = match &self.role {
-            Role::Leader(leader) if written_under >= leader.first_epoch => leader,
+            Role::Leader(leader) if write_epoch >= leader.first_epoch => leader,
             Role::Leader(_) | Role::Leaderless | Role::Follower(_) => {
                 return AckOutcome::LeadershipEnded;
             }
         };
         let reached = match condition {
             AckCondition::Written => true,
-            AckCondition::Flushed => self.offsets.flushed_end >= until,
-            AckCondition::Committed => self.offsets.high_watermark >= until,
-            AckCondition::Deleted => leader.low_watermark(self.offsets.log_start) >= until,
+            AckCondition::Flushed => self.offsets.flushed_end >= end_offset,
+            AckCondition::Committed => self.offsets.high_watermark >= end_offset,
+            AckCondition::Deleted => leader.low_watermark(self.offsets.log_start) >= end_offset,
         };
         if !reached {
             return AckOutcome::Waiting;
@@ -123,5 +123,3 @@ impl Replica {
         AckOutcome::Done
     }
 }
-// RENAME all written_under write_epoch
-// RENAME all until end_offset

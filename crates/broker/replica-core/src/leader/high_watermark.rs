@@ -22,7 +22,7 @@ impl Leader {
     pub(crate) fn committed_end(
         &self,
         now: Instant,
-        own_end: Offset,
+        leader_end: Offset,
         settings: ReplicaSettings,
         brokers: &dyn BrokerView,
     ) -> Option<Offset> {
@@ -30,13 +30,13 @@ impl Leader {
         if committed < self.effective_min_in_sync(settings.min_in_sync) {
             return None;
         }
-        let mut lowest = own_end;
+        let mut lowest = leader_end;
         for (&id, progress) in &self.followers {
             let member = self.in_sync.maximal_contains(id) || self.leaving.contains(&id);
             let joining = || {
-                progress.is_caught_up(now, own_end, settings.commit_delay_max)
+                progress.is_caught_up(now, leader_end, settings.commit_delay_max)
                     && self.may_join(id, brokers)
-                    && !self.is_excluded_from_isr(id, own_end, settings.min_in_sync)
+                    && !self.is_excluded_from_isr(id, leader_end, settings.min_in_sync)
             };
             if member || (progress.log_end().is_some() && joining()) {
                 lowest = lowest.min(progress.log_end()?);
@@ -45,4 +45,3 @@ impl Leader {
         Some(lowest)
     }
 }
-// RENAME all own_end leader_end

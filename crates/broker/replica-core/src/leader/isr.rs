@@ -36,11 +36,11 @@ impl Leader {
     pub(crate) fn is_excluded_from_isr(
         &self,
         broker: BrokerId,
-        own_end: Offset,
+        leader_end: Offset,
         min_in_sync: usize,
     ) -> bool {
         self.withdrawn.contains(&broker)
-            && own_end > self.epoch_start
+            && leader_end > self.epoch_start
             && self.in_sync.committed().members().len() >= min_in_sync.max(2)
     }
 
@@ -66,9 +66,13 @@ impl Leader {
         };
         let progress = self.followers.get(&broker)?;
         let log_end = progress.log_end()?;
-        let has_all = log_end >= high_watermark && log_end >= self.epoch_start;
-        let has_only = progress.log_start() >= offsets.log_start;
-        if committed.contains(broker) || !has_all || !has_only || !self.may_join(broker, brokers) {
+        let is_caught_up = log_end >= high_watermark && log_end >= self.epoch_start;
+        let has_log_start = progress.log_start() >= offsets.log_start;
+        if committed.contains(broker)
+            || !is_caught_up
+            || !has_log_start
+            || !self.may_join(broker, brokers)
+        {
             return None;
         }
         // A follower that is leaving the ISR still limits the high watermark, so having reached the
@@ -122,7 +126,7 @@ impl Leader {
     fn lagging_members(
         &self,
         now: Instant,
-        own_end: Offset,
+        leader_end: Offset,
         lag_max: std::time::Duration,
     ) -> Vec<BrokerId> {
         let committed = self.in_sync.committed();
@@ -131,7 +135,7 @@ impl Leader {
                 && self
                     .followers
                     .get(id)
-                    .is_none_or(|f| !f.is_caught_up(now, own_end, lag_max))
+                    .is_none_or(|f| !f.is_caught_up(now, leader_end, lag_max))
         };
         committed.members().iter().copied().filter(behind).collect()
     }
@@ -156,16 +160,18 @@ impl Replica {
     /// ineligible or another change was pending. Call this when either may have changed, and
     /// periodically to retry rejected proposals.
     pub fn decide_join(&mut self, now: Instant, brokers: &dyn BrokerView) -> ReplicaEffects {
-        let (own_end, lag_max) = (self.effective_end(), self.settings.lag_max);
+        let (leader_end, lag_max) = (self.effective_end(), self.settings.lag_max);
         let (offsets, min_in_sync) = (self.offsets, self.settings.min_in_sync);
         let epoch = self.partition_epoch;
         let Role::Leader(leader) = &mut self.role else {
             return ReplicaEffects::default();
         };
-        let near = |(id, progress): (&BrokerId, &FollowerProgress)| {
-            progress.is_caught_up(now, own_end, lag_max).then_some(*id)
+        let caught_up = |(id, progress): (&BrokerId, &FollowerProgress)| {
+            progress
+                .is_caught_up(now, leader_end, lag_max)
+                .then_some(*id)
         };
-        let candidates: Vec<BrokerId> = leader.followers.iter().filter_map(near).collect();
+        let candidates: Vec<BrokerId> = leader.followers.iter().filter_map(caught_up).collect();
         let proposal = candidates
             .into_iter()
             .find_map(|broker| leader.decide_expand(broker, offsets, min_in_sync, epoch, brokers));
@@ -179,18 +185,18 @@ impl Replica {
     /// Proposes removing lagging followers from the ISR. Call this periodically while any follower
     /// is behind.
     pub fn decide_shrink(&mut self, now: Instant) -> ReplicaEffects {
-        let (own_end, settings) = (self.effective_end(), self.settings);
+        let (leader_end, settings) = (self.effective_end(), self.settings);
         let Role::Leader(leader) = &mut self.role else {
             return ReplicaEffects::default();
         };
         let IsrState::Committed(committed) = &leader.in_sync else {
             return ReplicaEffects::default();
         };
-        let mut leaving = leader.lagging_members(now, own_end, settings.commit_delay_max);
+        let mut leaving = leader.lagging_members(now, leader_end, settings.commit_delay_max);
         if committed.members().len() - leaving.len()
             < leader.effective_min_in_sync(settings.min_in_sync)
         {
-            leaving = leader.lagging_members(now, own_end, settings.lag_max);
+            leaving = leader.lagging_members(now, leader_end, settings.lag_max);
         }
         if leaving.is_empty() {
             return ReplicaEffects::default();
@@ -237,10 +243,10 @@ impl Replica {
                 self.partition_epoch = partition_epoch;
                 leader.recovery = LeaderRecovery::Recovered;
                 leader.apply_committed_isr(CommittedIsr::new(in_sync));
-                let moved = self.advance_high_watermark(now, brokers);
+                let effects = self.advance_high_watermark(now, brokers);
                 ReplicaEffects {
                     proposal: self.decide_join(now, brokers).proposal,
-                    ..moved
+                    ..effects
                 }
             }
             ProposalOutcome::Rejected => {
@@ -276,8 +282,3 @@ impl Replica {
         }
     }
 }
-// RENAME all own_end leader_end
-// RENAME all has_all is_caught_up
-// RENAME all has_only has_log_start
-// RENAME all near caught_up
-// RENAME all moved effects

@@ -73,10 +73,10 @@ impl Leader {
         is_new_epoch: bool,
         is_known: bool,
     ) {
-        let open = is_known.then(|| self.in_sync.clone());
+        let pending_isr = is_known.then(|| self.in_sync.clone());
         self.load_assignment(local, assignment);
-        if let Some(open) = open {
-            self.in_sync = open;
+        if let Some(pending_isr) = pending_isr {
+            self.in_sync = pending_isr;
         }
         self.leader_epoch = assignment.leader_epoch;
         if is_new_epoch {
@@ -90,7 +90,7 @@ impl Leader {
         self.recovery = assignment.recovery;
         for (id, progress) in &mut self.followers {
             if self.in_sync.committed().contains(*id) && !assignment.in_sync.contains(id) {
-                progress.forget_caught_up();
+                progress.mark_removed();
             }
         }
         self.in_sync = IsrState::Committed(CommittedIsr::new(assignment.in_sync.clone()));
@@ -136,11 +136,11 @@ impl Leader {
 
     /// Returns the lowest log start offset in the maximal ISR. It is [`Offset::NONE`] until every
     /// member has fetched.
-    pub(crate) fn low_watermark(&self, own_start: Offset) -> Offset {
+    pub(crate) fn low_watermark(&self, local_start: Offset) -> Offset {
         let members = self.followers.iter();
         let members = members.filter(|(id, _)| self.in_sync.maximal_contains(**id));
         let starts = members.map(|(_, progress)| progress.log_start());
-        starts.fold(own_start, Offset::min)
+        starts.fold(local_start, Offset::min)
     }
 
     /// Returns `min.insync.replicas`, capped at the number of replicas.
@@ -149,5 +149,3 @@ impl Leader {
         min_in_sync.min(self.replicas.len()).max(1)
     }
 }
-// RENAME all open pending_isr
-// RENAME all own_start local_start

@@ -61,8 +61,7 @@ impl FollowerProgress {
     /// Stops the high watermark from waiting for a follower that the controller has removed from
     /// the ISR. The follower may be unable to write even though it was caught up a moment ago, so
     /// it rejoins only after another fetch.
-    // RENAME forget_caught_up mark_removed
-    pub(super) fn forget_caught_up(&mut self) {
+    pub(super) fn mark_removed(&mut self) {
         (self.caught_up_at, self.last_fetch) = (None, None);
         self.was_removed = true;
     }
@@ -102,8 +101,8 @@ impl FollowerProgress {
     fn record(&mut self, now: Instant, fetch: &FollowerFetch, leader_end: Offset) {
         if fetch.offset >= leader_end {
             self.caught_up_at = self.caught_up_at.max(Some(now));
-        } else if let Some((at, end_then)) = self.last_fetch
-            && fetch.offset >= end_then
+        } else if let Some((at, previous_end)) = self.last_fetch
+            && fetch.offset >= previous_end
         {
             self.caught_up_at = self.caught_up_at.max(Some(at));
         }
@@ -144,23 +143,20 @@ impl Replica {
             return None;
         };
         let progress = leader.followers.get_mut(&fetch.broker)?;
-        let known = brokers
+        let current_epoch = brokers
             .eligible_epoch(fetch.broker)
             .unwrap_or(BrokerEpoch::NONE);
-        if fetch.broker_epoch != BrokerEpoch::NONE && fetch.broker_epoch < known {
+        if fetch.broker_epoch != BrokerEpoch::NONE && fetch.broker_epoch < current_epoch {
             return None;
         }
         progress.record(now, fetch, leader_end);
         let (min_in_sync, epoch) = (self.settings.min_in_sync, self.partition_epoch);
         let proposal =
             leader.decide_expand(fetch.broker, self.offsets, min_in_sync, epoch, brokers);
-        let consequences = self.advance_high_watermark(now, brokers);
+        let effects = self.advance_high_watermark(now, brokers);
         Some(ReplicaEffects {
             proposal,
-            ..consequences
+            ..effects
         })
     }
 }
-// RENAME all end_then previous_end
-// RENAME all known current_epoch
-// RENAME all consequences effects

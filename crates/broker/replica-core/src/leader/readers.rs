@@ -24,22 +24,20 @@ impl Replica {
     pub fn preferred_read_replica(
         &self,
         offset: Offset,
-        near: &dyn ReplicaSelector,
+        nearby: &dyn ReplicaSelector,
     ) -> Option<BrokerId> {
         let leader = self.leader()?;
-        if near.contains(self.local) {
+        if nearby.contains(self.local) {
             return None;
         }
         let in_sync = leader.in_sync().committed();
         let candidates = leader.followers().filter(|(id, progress)| {
-            let has_it = progress.log_start() <= offset
+            let has_offset = progress.log_start() <= offset
                 && progress.log_end().is_some_and(|end| offset <= end);
-            has_it && in_sync.contains(*id) && near.contains(*id)
+            has_offset && in_sync.contains(*id) && nearby.contains(*id)
         });
         candidates
             .max_by_key(|(id, progress)| (progress.log_end(), progress.caught_up_at(), *id))
             .map(|(id, _)| id)
     }
 }
-// RENAME all near nearby
-// RENAME all has_it has_offset

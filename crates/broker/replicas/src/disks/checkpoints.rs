@@ -23,30 +23,30 @@ impl Replicas {
             let Some(mut state) = hosted.lock_unless_stalled() else {
                 continue;
             };
-            state.note_high_watermark();
+            state.record_high_watermark();
             if let Err(error) = state.log.release_unused_space() {
                 on_checkpoint_error(&mut cx.effects, hosted.directory, &error);
             }
         }
         let in_flight = self.disk_jobs.directories_checkpointing();
-        let begun: Vec<_> = (self.directories.lock().iter().enumerate())
-            .filter(|(place, _)| !in_flight.contains(place))
-            .filter_map(|(place, directory)| Some((place, directory.as_ref()?.begin_checkpoint())))
+        let started: Vec<_> = (self.directories.lock().iter().enumerate())
+            .filter(|(index, _)| !in_flight.contains(index))
+            .filter_map(|(index, directory)| Some((index, directory.as_ref()?.begin_checkpoint())))
             .collect();
-        for (place, checkpoint) in begun {
+        for (index, checkpoint) in started {
             match checkpoint.map(Arc::new) {
                 Ok(checkpoint) => {
-                    let work = DiskJob::Checkpoint(place);
-                    let job = self.disk_jobs.begin(cx.now.instant, work);
+                    let disk_job = DiskJob::Checkpoint(index);
+                    let job = self.disk_jobs.begin(cx.now.instant, disk_job);
                     cx.out.push(Output::Run(job, checkpoint));
                 }
-                Err(error) => on_checkpoint_error(&mut cx.effects, place, &error),
+                Err(error) => on_checkpoint_error(&mut cx.effects, index, &error),
             }
         }
         let config = &self.shared.config.replica;
         let at = cx.now.instant + config.high_watermark_checkpoint_interval;
-        let due = TimerEvent::Task(Task::Checkpoint);
-        self.shared.deadlines.schedule(at, due, cx.out);
+        let event = TimerEvent::Task(Task::Checkpoint);
+        self.shared.deadlines.schedule(at, event, cx.out);
     }
 }
 
@@ -63,13 +63,8 @@ pub(crate) fn on_checkpoint_error(effects: &mut Effects, index: usize, error: &L
 
 impl PartitionState {
     /// Records the high watermark for the next checkpoint.
-    // RENAME note_high_watermark record_high_watermark
-    pub(crate) fn note_high_watermark(&self) {
+    pub(crate) fn record_high_watermark(&self) {
         let high_watermark = self.replica.offsets().high_watermark;
         self.log.record_high_watermark(high_watermark);
     }
 }
-// RENAME all place index
-// RENAME all begun started
-// RENAME all work disk_job
-// RENAME all due event

@@ -32,8 +32,7 @@ const STEP_BYTES: u64 = 4 << 20;
 /// Maximum fraction of the per-second I/O budget that one step may use.
 const STEP_SHARE: f64 = 0.1;
 /// Backoff for a log whose cleaning has failed.
-// RENAME RETRY_AFTER FAILURE_BACKOFF
-const RETRY_AFTER: Duration = Duration::from_secs(600);
+const FAILURE_BACKOFF: Duration = Duration::from_secs(600);
 /// Delay before continuing a cleaning whose partition is locked by a slow disk operation.
 const STALLED_PAUSE: Duration = Duration::from_millis(100);
 
@@ -59,8 +58,7 @@ struct State {
     next_step: Instant,
     /// End of the backoff for each log whose cleaning failed, by partition serial number.
     backoff_until: BTreeMap<u64, Instant>,
-    // RENAME has_announced has_warned
-    has_announced: bool,
+    has_warned: bool,
     /// The image has all changes that were committed before this time.
     metadata_current_at: Instant,
     /// Highest dirty ratio found by the last scan.
@@ -95,9 +93,9 @@ impl State {
     /// Records a completed cleaning.
     fn record_completion(&mut self, serial: u64, cleaned: &CleaningStats, now: Instant) {
         self.backoff_until.remove(&serial);
-        let began = self.running.get(&serial).copied().unwrap_or(now);
+        let started_at = self.running.get(&serial).copied().unwrap_or(now);
         self.last_cleaning = LastCleaning {
-            duration: now.since(began),
+            duration: now.since(started_at),
             recopied: cleaned.bytes_after as f64 / cleaned.bytes_before.max(1) as f64,
         };
     }
@@ -111,20 +109,20 @@ impl Replicas {
         if config.cleaner.is_enabled {
             let delay = config.log.initial_task_delay.min(config.cleaner.backoff);
             let at = cx.now.instant + delay;
-            let due = TimerEvent::Task(Task::Compact);
-            self.shared.deadlines.schedule(at, due, cx.out);
+            let event = TimerEvent::Task(Task::Compact);
+            self.shared.deadlines.schedule(at, event, cx.out);
         }
     }
 
     /// Scans for dirty logs and starts cleaning them. Runs every `log.cleaner.backoff.ms`.
     pub fn on_compaction_timer(&self, cx: &mut Context<'_>) {
         let settings = self.shared.live_config(&self.shared.image.load()).cleaner;
-        self.announce_first_cleanings();
+        self.warn_about_first_cleanings();
         self.roll_overdue_segments(cx);
         self.begin_cleanings(cx, &settings);
         let at = cx.now.instant + settings.backoff.max(Duration::from_millis(1));
-        let due = TimerEvent::Task(Task::Compact);
-        self.shared.deadlines.schedule(at, due, cx.out);
+        let event = TimerEvent::Task(Task::Compact);
+        self.shared.deadlines.schedule(at, event, cx.out);
     }
 
     /// Enforces `max.compaction.lag.ms` for active segments.
@@ -178,9 +176,8 @@ impl Replicas {
     }
 
     /// Warns once about topics that have never been compacted. Earlier releases did not compact.
-    // RENAME announce_first_cleanings warn_about_first_cleanings
-    fn announce_first_cleanings(&self) {
-        if std::mem::replace(&mut locked(&self.log_cleaner.state).has_announced, true) {
+    fn warn_about_first_cleanings(&self) {
+        if std::mem::replace(&mut locked(&self.log_cleaner.state).has_warned, true) {
             return;
         }
         let mut topics = BTreeSet::new();
@@ -207,7 +204,7 @@ impl Replicas {
 
     /// Starts cleanings until all cleaners are busy or no log needs cleaning.
     fn begin_cleanings(&self, cx: &mut Context<'_>, settings: &CleanerConfig) {
-        let cleanings_max = settings.cleanings_max.max(1) as usize;
+        let cleanings_max = settings.concurrent_compactions_max.max(1) as usize;
         while locked(&self.log_cleaner.state).running.len() < cleanings_max {
             let Some(hosted) = self.find_dirtiest_log(cx) else {
                 return;
@@ -217,16 +214,16 @@ impl Replicas {
             }
             let mut hash_key = [0; 16];
             self.shared.entropy.fill(&mut hash_key);
-            let terms = CleaningOptions {
-                keys_bytes_max: settings.keys_bytes_max / cleanings_max as u64,
+            let options = CleaningOptions {
+                keys_bytes_max: settings.dedupe_buffer_bytes / cleanings_max as u64,
                 load_factor: settings.load_factor,
                 hash_key,
                 keeps_tombstones: !self.is_fully_replicated(cx.now, &hosted),
             };
-            let begun = hosted
+            let started = hosted
                 .lock_unless_stalled()
-                .map_or(Ok(None), |mut state| state.begin_cleaning(&terms, cx.now));
-            match begun {
+                .map_or(Ok(None), |mut state| state.begin_cleaning(&options, cx.now));
+            match started {
                 Ok(None) => self.end_cleaning(&hosted),
                 Ok(Some(cleaning)) => {
                     cleaning.set_step_bytes(step_bytes(settings));
@@ -256,21 +253,21 @@ impl Replicas {
                 continue;
             }
             let stable_end = state.last_stable_offset();
-            let found = state.log.cleanable(stable_end, cx.now);
+            let cleanable = state.log.cleanable(stable_end, cx.now);
             let ratio_min = state.settings.topic.min_cleanable_dirty_ratio;
             drop(state);
-            if let Ok(Some(found)) = &found {
-                dirty_ratio_max = dirty_ratio_max.max(found.dirty_ratio());
+            if let Ok(Some(cleanable)) = &cleanable {
+                dirty_ratio_max = dirty_ratio_max.max(cleanable.dirty_ratio());
             }
-            match found {
-                Ok(Some(found))
-                    if found.is_due(ratio_min)
-                        || found.has_expired_tombstones
+            match cleanable {
+                Ok(Some(cleanable))
+                    if cleanable.is_due(ratio_min)
+                        || cleanable.has_expired_tombstones
                             && self.is_fully_replicated(cx.now, &hosted) =>
                 {
-                    let most = dirtiest.as_ref().map(|(_, most)| most.dirty_ratio());
-                    if most.is_none_or(|most| found.dirty_ratio() > most) {
-                        dirtiest = Some((hosted, found));
+                    let highest = dirtiest.as_ref().map(|(_, highest)| highest.dirty_ratio());
+                    if highest.is_none_or(|highest| cleanable.dirty_ratio() > highest) {
+                        dirtiest = Some((hosted, cleanable));
                     }
                 }
                 Ok(_) => {}
@@ -291,15 +288,15 @@ impl Replicas {
                 Some(at)
             } else {
                 drop(state);
-                let work = DiskJob::Clean(hosted, Arc::clone(&cleaning));
-                let job = self.disk_jobs.begin(cx.now.instant, work);
+                let disk_job = DiskJob::Clean(hosted, Arc::clone(&cleaning));
+                let job = self.disk_jobs.begin(cx.now.instant, disk_job);
                 cx.out.push(Output::Run(job, cleaning));
                 None
             }
         };
         if let Some(at) = at {
-            let due = TimerEvent::Task(Task::CompactStep);
-            self.shared.deadlines.schedule(at, due, cx.out);
+            let event = TimerEvent::Task(Task::CompactStep);
+            self.shared.deadlines.schedule(at, event, cx.out);
         }
     }
 
@@ -324,11 +321,11 @@ impl Replicas {
             locked(&self.log_cleaner.state)
                 .paused
                 .push((hosted, cleaning));
-            let (at, due) = (
+            let (at, event) = (
                 cx.now.instant + STALLED_PAUSE,
                 TimerEvent::Task(Task::CompactStep),
             );
-            return self.shared.deadlines.schedule(at, due, cx.out);
+            return self.shared.deadlines.schedule(at, event, cx.out);
         };
         match progress {
             Ok(CleaningProgress::Continue(bytes)) => {
@@ -377,7 +374,7 @@ impl Replicas {
             state
                 .backoff_until
                 .retain(|_, until| *until > cx.now.instant);
-            let until = cx.now.instant + RETRY_AFTER;
+            let until = cx.now.instant + FAILURE_BACKOFF;
             state.backoff_until.insert(hosted.serial, until);
         }
         if cx.effects.note_disk_failure(hosted, error) {
@@ -389,7 +386,7 @@ impl Replicas {
         tracing::warn!(
             name: "a partition cannot be compacted", partition = %hosted.name, %error,
             "cannot compact the log of a partition: trying again in {} minutes",
-            RETRY_AFTER.as_secs() / 60
+            FAILURE_BACKOFF.as_secs() / 60
         );
     }
 }
@@ -409,12 +406,12 @@ impl Replicas {
         text.value(&metric::MAX_DIRTY, dirty * 100.0);
         text.value(&metric::MAX_CLEAN_TIME, last.duration.as_secs_f64());
         text.value(&metric::RECOPIED, last.recopied * 100.0);
-        for (place, directory) in self.online_directories() {
+        for (index, directory) in self.online_directories() {
             let path = directory.path().display().to_string();
-            let here = |hosted: &&Arc<HostedPartition>| {
-                hosted.directory == place && skipped.contains(&hosted.serial)
+            let is_uncleanable = |hosted: &&Arc<HostedPartition>| {
+                hosted.directory == index && skipped.contains(&hosted.serial)
             };
-            let count = partitions.iter().filter(here).count();
+            let count = partitions.iter().filter(is_uncleanable).count();
             text.labelled(&metric::UNCLEANABLE, &[&path], count);
         }
     }
@@ -425,13 +422,13 @@ impl PartitionState {
     /// the scan chose it.
     fn begin_cleaning(
         &mut self,
-        terms: &CleaningOptions,
+        options: &CleaningOptions,
         now: Now,
     ) -> Result<Option<Cleaning>, LogError> {
         let stable_end = self.last_stable_offset();
         let cleanable = self.log.cleanable(stable_end, now)?;
         cleanable
-            .map(|cleanable| self.log.begin_cleaning(&cleanable, terms, now))
+            .map(|cleanable| self.log.begin_cleaning(&cleanable, options, now))
             .transpose()
     }
 
@@ -458,23 +455,14 @@ fn step_bytes(settings: &CleanerConfig) -> u64 {
 fn log_cleaned(hosted: &HostedPartition, cleaned: &CleaningStats) {
     tracing::info!(
         name: "a partition is compacted", partition = %hosted.name, from = %cleaned.from,
-        below = %cleaned.below,
+        below = %cleaned.cleaned_end,
         bytes_before = cleaned.bytes_before, bytes_after = cleaned.bytes_after,
         "compacted the log of a partition"
     );
-    if cleaned.without_key > 0 {
+    if cleaned.keyless_records > 0 {
         tracing::warn!(
-            partition = %hosted.name, records = cleaned.without_key,
+            partition = %hosted.name, records = cleaned.keyless_records,
             "deleted records without a key, which a compacted topic cannot keep"
         );
     }
 }
-// RENAME all terms options
-// RENAME all begun started
-// RENAME all found cleanable
-// RENAME all most highest
-// RENAME all place index
-// RENAME all here is_uncleanable
-// RENAME all due event
-// RENAME all work disk_job
-// RENAME all began started_at

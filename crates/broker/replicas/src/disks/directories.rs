@@ -99,8 +99,7 @@ impl OfflineDirectories {
     }
 
     /// Removes a replica that is no longer assigned to this broker.
-    // RENAME forget remove_replica
-    pub(crate) fn forget(&self, topic: TopicId, partition: PartitionIndex) {
+    pub(crate) fn remove_replica(&self, topic: TopicId, partition: PartitionIndex) {
         self.state().replicas.remove(&(topic, partition));
     }
 }
@@ -113,8 +112,8 @@ pub struct RequestedDirectories {
 }
 
 impl RequestedDirectories {
-    pub fn add(&self, topic: TopicId, partition: PartitionIndex, place: usize) {
-        locked(&self.state).insert((topic, partition), place);
+    pub fn add(&self, topic: TopicId, partition: PartitionIndex, index: usize) {
+        locked(&self.state).insert((topic, partition), index);
     }
 
     /// Removes and returns the request for a replica. A request is considered only once.
@@ -123,9 +122,8 @@ impl RequestedDirectories {
     }
 
     /// Removes the requests for a deleted topic.
-    // RENAME forget remove_topic
-    pub(crate) fn forget(&self, topic: TopicId) {
-        locked(&self.state).retain(|(of, _), _| *of != topic);
+    pub(crate) fn remove_topic(&self, topic: TopicId) {
+        locked(&self.state).retain(|(topic_id, _), _| *topic_id != topic);
     }
 }
 
@@ -140,24 +138,23 @@ impl Replicas {
     }
 
     /// Handles a replica that cannot be hosted.
-    // RENAME local why cause
     pub(crate) fn on_hosting_error(
         &self,
         topic: TopicId,
         name: &TopicPartition,
-        why: HostingError,
+        cause: HostingError,
         effects: &mut Effects,
     ) {
-        match why {
+        match cause {
             HostingError::Offline => {
                 if self.offline.add(topic, name.partition) {
                     tracing::warn!(partition = %name,
                         "a replica is unavailable because its log directory is offline");
                 }
             }
-            HostingError::Log(place, error) if error.is_disk_failure() => {
+            HostingError::Log(index, error) if error.is_disk_failure() => {
                 self.offline.add(topic, name.partition);
-                effects.failed_directories.push((place, error.to_string()));
+                effects.failed_directories.push((index, error.to_string()));
             }
             HostingError::Log(_, error) => {
                 tracing::error!(partition = %name, %error,
@@ -191,8 +188,7 @@ impl Replicas {
     ///
     /// While any directory is offline, a log that cannot be found may be in that directory. No new
     /// log is created in that case, because an empty log could be mistaken for the complete one.
-    // RENAME directory_for select_directory
-    pub(crate) fn directory_for(
+    pub(crate) fn select_directory(
         &self,
         wall: Timestamp,
         topic: TopicId,
@@ -206,50 +202,52 @@ impl Replicas {
         let open: Vec<_> = directories
             .iter()
             .enumerate()
-            .filter_map(|(place, directory)| Some((place, directory.as_ref()?)))
+            .filter_map(|(index, directory)| Some((index, directory.as_ref()?)))
             .collect();
         let is_any_offline = !self.offline.paths().is_empty();
-        if let ([(place, _)], false) = (open.as_slice(), is_any_offline) {
-            return Ok(*place);
+        if let ([(index, _)], false) = (open.as_slice(), is_any_offline) {
+            return Ok(*index);
         }
         let assigned = registration.directory(self.shared.id);
-        let named = open
+        let assigned_index = open
             .iter()
             .find(|(_, directory)| Some(directory.id()) == assigned)
-            .map(|(place, _)| *place);
-        let mut holding = Vec::new();
-        for (place, directory) in &open {
+            .map(|(index, _)| *index);
+        let mut holders = Vec::new();
+        for (index, directory) in &open {
             match contains_log(directory, topic, name) {
-                Ok(true) => holding.push(*place),
+                Ok(true) => holders.push(*index),
                 Ok(false) => {}
-                Err(error) => return Err(HostingError::Log(*place, error)),
+                Err(error) => return Err(HostingError::Log(*index, error)),
             }
         }
-        if let Some(place) = named.filter(|place| holding.is_empty() || holding.contains(place)) {
+        if let Some(index) =
+            assigned_index.filter(|index| holders.is_empty() || holders.contains(index))
+        {
             // A directory that is back online may have a stale copy of a log that has since moved.
-            let copies = holding.into_iter().filter(|holder| *holder != place);
+            let copies = holders.into_iter().filter(|holder| *holder != index);
             for copy in copies.filter_map(|copy| directories[copy].as_ref()) {
                 copy.mark_stray(name, topic, wall)
-                    .map_err(|error| HostingError::Log(place, error))?;
+                    .map_err(|error| HostingError::Log(index, error))?;
             }
-            return Ok(place);
+            return Ok(index);
         }
-        if let Some(&place) = holding.first() {
-            return Ok(place);
+        if let Some(&index) = holders.first() {
+            return Ok(index);
         }
-        let is_somewhere_else = assigned.is_some_and(|assigned| !assigned.is_reserved());
-        if is_any_offline && (is_somewhere_else || !self.may_begin_empty(registration)) {
+        let is_in_other_directory = assigned.is_some_and(|assigned| !assigned.is_reserved());
+        if is_any_offline && (is_in_other_directory || !self.may_begin_empty(registration)) {
             return Err(HostingError::Offline);
         }
         let requested = self.requested_directories.take(topic, name.partition);
-        if let Some(place) =
-            requested.filter(|requested| open.iter().any(|(place, _)| place == requested))
+        if let Some(index) =
+            requested.filter(|requested| open.iter().any(|(index, _)| index == requested))
         {
-            return Ok(place);
+            return Ok(index);
         }
-        let places = open.iter().map(|(place, _)| *place);
-        places
-            .min_by_key(|place| self.partitions.count_in(*place))
+        let indexes = open.iter().map(|(index, _)| *index);
+        indexes
+            .min_by_key(|index| self.partitions.count_in(*index))
             .ok_or(HostingError::Offline)
     }
 
@@ -257,32 +255,31 @@ impl Replicas {
     /// or the replica is not a candidate for leadership.
     fn may_begin_empty(&self, registration: &PartitionRegistration) -> bool {
         let is_new = registration.partition_epoch.0 == 0;
-        let is_counted = registration.in_sync.contains(&self.shared.id)
+        let may_be_elected = registration.in_sync.contains(&self.shared.id)
             || registration.eligible_leaders.contains(&self.shared.id)
             || registration
                 .last_known_eligible_leaders
                 .contains(&self.shared.id);
-        is_new || !is_counted
+        is_new || !may_be_elected
     }
 
     /// Takes a log directory offline, because its contents can no longer be trusted. Returns the
     /// partitions that were closed, or `None` if the directory had already failed.
-    // RENAME local place directory_index
     pub fn fail_directory(
         &self,
         cx: &mut Context<'_>,
-        place: usize,
+        directory_index: usize,
         why: &str,
     ) -> Option<Vec<Arc<HostedPartition>>> {
-        let (failed, left) = {
+        let (failed, remaining) = {
             let mut directories = self.directories.lock();
-            let failed = directories.get_mut(place).and_then(Option::take);
+            let failed = directories.get_mut(directory_index).and_then(Option::take);
             (failed, directories.iter().flatten().count())
         };
         let failed = failed?;
-        locked(&self.directory_handles)[place] = None;
+        locked(&self.directory_handles)[directory_index] = None;
         let path = failed.path().to_owned();
-        let shown = path.display();
+        let display_path = path.display();
         {
             let mut offline = self.offline.state();
             offline.failed.push((failed.id(), cx.now.instant));
@@ -294,24 +291,24 @@ impl Replicas {
         failed.abandon();
         // The replicas must be closed even if the process exits: one that kept fetching would
         // rejoin the ISR and block the shutdown.
-        let closed = self.retire_directory(cx, place);
-        let of_controller =
+        let closed = self.retire_directory(cx, directory_index);
+        let holds_metadata_log =
             self.shared.config.roles.controller && path == self.shared.config.metadata_log_dir;
-        if left == 0 || of_controller {
-            let consequence = match of_controller {
+        if remaining == 0 || holds_metadata_log {
+            let consequence = match holds_metadata_log {
                 true => "it holds the log of this node's controller",
                 false => "no other log directory is left",
             };
             let message = format!(
-                "log directory {shown} failed and {consequence}: {why}; replace the disk, or \
-                 remove the directory from log.dirs, and start this node again"
+                "log directory {display_path} failed and {consequence}: {why}; replace the disk, \
+                 or remove the directory from log.dirs, and start this node again"
             );
             tracing::error!(name: "the last log directory fails", "{message}");
             cx.out.push(Output::Exit(message));
             return Some(closed);
         }
         tracing::error!(
-            path = %shown, %why, replicas = closed.len(),
+            path = %display_path, %why, replicas = closed.len(),
             "a log directory failed, and its replicas are offline; the other log directories stay \
              in use. Replace the disk, or remove the directory from log.dirs, and restart this \
              broker"
@@ -320,11 +317,14 @@ impl Replicas {
     }
 
     /// Stops hosting all replicas in a directory, and returns them.
-    // RENAME local place directory_index
-    fn retire_directory(&self, cx: &mut Context<'_>, place: usize) -> Vec<Arc<HostedPartition>> {
+    fn retire_directory(
+        &self,
+        cx: &mut Context<'_>,
+        directory_index: usize,
+    ) -> Vec<Arc<HostedPartition>> {
         let mut retired = Vec::new();
         for hosted in self.partitions.all() {
-            if hosted.directory != place {
+            if hosted.directory != directory_index {
                 continue;
             }
             let index = hosted.name.partition;
@@ -332,8 +332,9 @@ impl Replicas {
             // NOT_LEADER_OR_FOLLOWER.
             self.offline.add(hosted.topic_id, index);
             self.partitions.remove(hosted.topic_id, index);
-            self.fetcher.forget((hosted.topic_id, index));
-            self.directory_assignments.forget((hosted.topic_id, index));
+            self.fetcher.remove_partition((hosted.topic_id, index));
+            self.directory_assignments
+                .remove_replica((hosted.topic_id, index));
             let ended = hosted.retire(cx.now, &mut cx.effects, |log| {
                 log.abandon();
                 Ok(())
@@ -411,13 +412,3 @@ fn contains_log(
     let id = directory.topic_id_of(name)?;
     Ok(directory.has_log(name) && id.is_none_or(|id| id == topic))
 }
-// RENAME all place index
-// RENAME all places indexes
-// RENAME all named assigned_index
-// RENAME all of topic_id
-// RENAME all is_somewhere_else is_in_other_directory
-// RENAME all is_counted may_be_elected
-// RENAME all left remaining
-// RENAME all shown display_path
-// RENAME all of_controller holds_metadata_log
-// RENAME all holding holders

@@ -15,8 +15,7 @@ const RECOVERY_TIME: Duration = Duration::from_secs(10);
 impl Replicas {
     /// Withdraws replicas whose appends fail for lack of a file descriptor, and restores them after
     /// recovery.
-    // RENAME review_file_descriptors check_file_descriptors
-    pub fn review_file_descriptors(&self, cx: &mut Context<'_>) {
+    pub fn check_file_descriptors(&self, cx: &mut Context<'_>) {
         let mut rejecting = self.partitions.all();
         rejecting.retain(|hosted| hosted.disk_flags.take_lacked_descriptor());
         let exhausted = &self.without_descriptors;
@@ -26,7 +25,7 @@ impl Replicas {
         for hosted in exhausted.affected_replicas(self, &transitions) {
             let problem = (exhausted, LeadershipBlock::NoFileDescriptors);
             let writes = WriteImpact::stopped_if(rejecting.contains(&hosted.serial));
-            if self.review_withdrawal(&hosted, problem, |_| writes)
+            if self.update_withdrawal(&hosted, problem, |_| writes)
                 == WithdrawalDecision::TransfersLeadership
             {
                 tracing::warn!(

@@ -10,8 +10,7 @@ use crate::runtime::context::Context;
 use crate::runtime::deadlines::{Task, TimerEvent};
 use crate::runtime::sync::Mutex;
 
-// RENAME INTERVAL SAMPLE_INTERVAL
-const INTERVAL: Duration = Duration::from_secs(5);
+const SAMPLE_INTERVAL: Duration = Duration::from_secs(5);
 
 /// The latest sample of each log directory, by index. A leaf lock, never held during I/O.
 #[derive(Debug, Default)]
@@ -64,8 +63,11 @@ impl Replicas {
                 });
             }
         }
-        let (at, due) = (cx.now.instant + INTERVAL, TimerEvent::Task(Task::FreeSpace));
-        self.shared.deadlines.schedule(at, due, cx.out);
+        let (at, event) = (
+            cx.now.instant + SAMPLE_INTERVAL,
+            TimerEvent::Task(Task::FreeSpace),
+        );
+        self.shared.deadlines.schedule(at, event, cx.out);
     }
 }
 
@@ -87,4 +89,3 @@ mod tests {
         assert_eq!(space.get(0), Some(6));
     }
 }
-// RENAME all due event

@@ -17,8 +17,7 @@ const RECOVERY_TIME: Duration = Duration::from_secs(10);
 
 impl Replicas {
     /// Withdraws the replicas that block writes for lack of space, and restores the recovered ones.
-    // RENAME review_space check_disk_space
-    pub fn review_space(&self, cx: &mut Context<'_>) {
+    pub fn check_disk_space(&self, cx: &mut Context<'_>) {
         let mut rejecting = self.partitions.all();
         rejecting.retain(|hosted| hosted.disk_flags.take_lacked_space());
         let directories = rejecting.iter().map(|hosted| hosted.directory).collect();
@@ -37,7 +36,7 @@ impl Replicas {
                 })
             };
             let problem = (&self.full_disks, LeadershipBlock::FullDisk);
-            if self.review_withdrawal(&hosted, problem, effect)
+            if self.update_withdrawal(&hosted, problem, effect)
                 == WithdrawalDecision::TransfersLeadership
             {
                 tracing::warn!(
@@ -65,7 +64,7 @@ impl Replicas {
             return full;
         }
         // Release preallocated space first, so that it does not cause rejections.
-        self.release_reserved_in(&full, effects);
+        self.release_preallocated_space(&full, effects);
         &self.directories_low_on_space() | &unexplained
     }
 
@@ -75,10 +74,9 @@ impl Replicas {
         low.map(|(index, _)| index).collect()
     }
 
-    // RENAME release_reserved_in release_preallocated_space
-    fn release_reserved_in(&self, places: &BTreeSet<usize>, effects: &mut Effects) {
+    fn release_preallocated_space(&self, indexes: &BTreeSet<usize>, effects: &mut Effects) {
         for hosted in self.partitions.all() {
-            if !places.contains(&hosted.directory) {
+            if !indexes.contains(&hosted.directory) {
                 continue;
             }
             if let Some(mut state) = hosted.lock_unless_stalled()
@@ -125,4 +123,3 @@ impl Replicas {
         }
     }
 }
-// RENAME all places indexes

@@ -12,8 +12,7 @@ use crate::Replicas;
 
 /// The number of consecutive checks, one per second, after which the holder of a lock counts as
 /// hung.
-// RENAME CHECKS_MAX HUNG_AFTER_CHECKS
-const CHECKS_MAX: u32 = 4;
+const HUNG_AFTER_CHECKS: u32 = 4;
 
 /// Whether this broker must give up its partitions because a disk operation hangs.
 #[derive(Debug, Default)]
@@ -34,7 +33,7 @@ impl Replicas {
         let checks = partitions.iter().map(|hosted| hosted.check_lock_holder());
         let checks = checks.fold(self.directories.check_holder(), u32::max);
         // Without another in-sync replica, fencing this broker helps no partition.
-        let is_hung = checks >= CHECKS_MAX
+        let is_hung = checks >= HUNG_AFTER_CHECKS
             && partitions.iter().any(|hosted| {
                 let registration = image.partition(hosted.topic_id, hosted.name.partition);
                 registration.is_some_and(|it| self.can_transfer_leadership(&image, it))

@@ -48,8 +48,7 @@ impl DiskJob {
     }
 
     /// Returns whether acknowledgements wait for the job.
-    // RENAME is_awaited delays_acks
-    fn is_awaited(&self) -> bool {
+    fn delays_acks(&self) -> bool {
         matches!(self, Self::Flush(_, _, Durability::Flushed))
     }
 
@@ -67,14 +66,14 @@ impl DiskJob {
 
 impl fmt::Debug for DiskJob {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (what, hosted) = match self {
+        let (operation, hosted) = match self {
             Self::Flush(hosted, ..) => ("Flush", hosted),
             Self::Scrub(hosted, ..) => ("Scrub", hosted),
             Self::Repair(hosted, _) => ("Repair", hosted),
             Self::Clean(hosted, _) => ("Clean", hosted),
             Self::Checkpoint(index) => return f.debug_tuple("Checkpoint").field(index).finish(),
         };
-        f.debug_tuple(what).field(&hosted.name).finish()
+        f.debug_tuple(operation).field(&hosted.name).finish()
     }
 }
 
@@ -86,8 +85,7 @@ pub(crate) struct DiskJobs {
 
 #[derive(Debug, Default)]
 struct State {
-    // RENAME next last_job_id
-    next: u64,
+    last_job_id: u64,
     /// Each job with its start time.
     in_flight: BTreeMap<JobId, (Instant, DiskJob)>,
     /// When a job last ended in each log directory.
@@ -98,27 +96,30 @@ struct State {
 
 impl DiskJobs {
     /// Registers a job and returns its ID.
-    pub(crate) fn begin(&self, now: Instant, work: DiskJob) -> JobId {
+    pub(crate) fn begin(&self, now: Instant, disk_job: DiskJob) -> JobId {
         let job = self.new_id();
-        locked(&self.state).in_flight.insert(job, (now, work));
+        locked(&self.state).in_flight.insert(job, (now, disk_job));
         job
     }
 
     /// Returns an unused job ID.
     pub(crate) fn new_id(&self) -> JobId {
         let mut state = locked(&self.state);
-        state.next += 1;
-        JobId(state.next)
+        state.last_job_id += 1;
+        JobId(state.last_job_id)
     }
 
     /// Returns the directories that have a checkpoint in flight.
     pub(crate) fn directories_checkpointing(&self) -> BTreeSet<usize> {
         let state = locked(&self.state);
-        let places = state.in_flight.values().filter_map(|(_, work)| match work {
-            DiskJob::Checkpoint(place) => Some(*place),
-            _ => None,
-        });
-        places.collect()
+        let indexes = state
+            .in_flight
+            .values()
+            .filter_map(|(_, disk_job)| match disk_job {
+                DiskJob::Checkpoint(index) => Some(*index),
+                _ => None,
+            });
+        indexes.collect()
     }
 
     /// Returns the directories in which acknowledgements have waited at least `limit` for flushes.
@@ -129,10 +130,13 @@ impl DiskJobs {
         limit: Duration,
     ) -> BTreeSet<usize> {
         let state = locked(&self.state);
-        let awaited = state.in_flight.values().filter(|(_, job)| job.is_awaited());
-        let slow = awaited.filter(|(begun, job)| {
+        let awaited = state
+            .in_flight
+            .values()
+            .filter(|(_, job)| job.delays_acks());
+        let slow = awaited.filter(|(started_at, job)| {
             let previous = state.last_flush_time.get(&job.directory());
-            now.since(*begun) + previous.copied().unwrap_or_default() >= limit
+            now.since(*started_at) + previous.copied().unwrap_or_default() >= limit
         });
         slow.map(|(_, job)| job.directory()).collect()
     }
@@ -145,7 +149,7 @@ impl DiskJobs {
         age: Duration,
     ) -> BTreeSet<usize> {
         let state = locked(&self.state);
-        let awaited = state.older_than(now, age).filter(|job| job.is_awaited());
+        let awaited = state.older_than(now, age).filter(|job| job.delays_acks());
         awaited.map(DiskJob::directory).collect()
     }
 
@@ -168,60 +172,72 @@ impl DiskJobs {
 impl State {
     fn older_than(&self, now: Instant, age: Duration) -> impl Iterator<Item = &DiskJob> {
         let jobs = self.in_flight.values();
-        jobs.filter_map(move |(begun, job)| (*begun + age <= now).then_some(job))
+        jobs.filter_map(move |(started_at, job)| (*started_at + age <= now).then_some(job))
     }
 }
 
 impl Replicas {
     /// Starts a job that flushes `files`.
-    pub fn begin_disk_job(&self, cx: &mut Context<'_>, work: DiskJob, files: Vec<Arc<dyn File>>) {
-        let job = self.disk_jobs.begin(cx.now.instant, work);
+    pub fn begin_disk_job(
+        &self,
+        cx: &mut Context<'_>,
+        disk_job: DiskJob,
+        files: Vec<Arc<dyn File>>,
+    ) {
+        let job = self.disk_jobs.begin(cx.now.instant, disk_job);
         cx.out.push(Output::Flush(job, files));
     }
 
     /// Removes a finished job from the jobs in flight and returns its purpose.
     pub fn take_disk_job(&self, now: Instant, job: JobId) -> Option<DiskJob> {
         let mut state = locked(&self.disk_jobs.state);
-        let (begun, work) = state.in_flight.remove(&job)?;
-        if work.is_awaited() {
+        let (started_at, disk_job) = state.in_flight.remove(&job)?;
+        if disk_job.delays_acks() {
             state
                 .last_flush_time
-                .insert(work.directory(), now.since(begun));
+                .insert(disk_job.directory(), now.since(started_at));
         }
-        state.last_completion.insert(work.directory(), now);
-        Some(work)
+        state.last_completion.insert(disk_job.directory(), now);
+        Some(disk_job)
     }
 
     /// Handles the completion of a disk job. An I/O error normally takes its directory offline.
-    pub fn on_disk_job_done(&self, cx: &mut Context<'_>, work: DiskJob, result: io::Result<()>) {
+    pub fn on_disk_job_done(
+        &self,
+        cx: &mut Context<'_>,
+        disk_job: DiskJob,
+        result: io::Result<()>,
+    ) {
         if let Err(error) = result {
-            let hosted = match &work {
+            let hosted = match &disk_job {
                 DiskJob::Flush(hosted, ..)
                 | DiskJob::Scrub(hosted, ..)
                 | DiskJob::Repair(hosted, _)
                 | DiskJob::Clean(hosted, _) => hosted,
-                DiskJob::Checkpoint(place) => {
+                DiskJob::Checkpoint(index) => {
                     let error = Checkpoint::log_error(error);
-                    return on_checkpoint_error(&mut cx.effects, *place, &error);
+                    return on_checkpoint_error(&mut cx.effects, *index, &error);
                 }
             };
-            if matches!(work, DiskJob::Clean(..)) {
+            if matches!(disk_job, DiskJob::Clean(..)) {
                 self.end_cleaning(hosted);
             }
             if error.kind() == io::ErrorKind::NotFound && hosted.is_retired() {
                 // The partition was deleted or moved during the job, so its files were renamed.
                 return;
             }
-            let what = match &work {
+            let operation = match &disk_job {
                 DiskJob::Scrub(..) => "reading",
                 DiskJob::Clean(..) => "compacting",
                 _ => "flushing",
             };
-            let why = format!("{what} {} failed: {error}", hosted.name);
-            cx.effects.failed_directories.push((hosted.directory, why));
+            let reason = format!("{operation} {} failed: {error}", hosted.name);
+            cx.effects
+                .failed_directories
+                .push((hosted.directory, reason));
             return;
         }
-        match work {
+        match disk_job {
             DiskJob::Flush(hosted, up_to, _) => {
                 let image = self.shared.image.load();
                 hosted.on_flushed(cx.now, up_to, &ImageView(&image), &mut cx.effects);
@@ -236,9 +252,3 @@ impl Replicas {
         }
     }
 }
-// RENAME all what operation
-// RENAME all why reason
-// RENAME all place index
-// RENAME all places indexes
-// RENAME all begun started_at
-// RENAME all work disk_job

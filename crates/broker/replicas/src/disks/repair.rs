@@ -30,7 +30,7 @@ use crate::disks::jobs::DiskJob;
 use crate::locked;
 use crate::partitions::{Completeness, Difference, HostedPartition};
 use crate::reports::directory_assignments::LeadershipBlock;
-use crate::runtime::calls::{LANE_REPAIR, Target, describe};
+use crate::runtime::calls::{LANE_REPAIR, Target, describe_call_error};
 use crate::runtime::context::Context;
 use crate::runtime::deadlines::{Task, TimerEvent};
 use crate::runtime::sync::Mutex;
@@ -42,12 +42,10 @@ const BACKOFF_MIN: Duration = Duration::from_millis(100);
 const BACKOFF_MAX: Duration = Duration::from_secs(10);
 /// While a full copy is in progress, it is polled with the backoff that applies after this many
 /// failed attempts.
-// RENAME COPY_CHECK_TRIES COPY_POLL_ATTEMPTS
-const COPY_CHECK_TRIES: u32 = 1;
+const COPY_POLL_ATTEMPTS: u32 = 1;
 /// Failed attempts after which a compacted log is copied again. The pause lets a corrupt leader
 /// repair itself from this replica first.
-// RENAME TRIES_BEFORE_COPY ATTEMPTS_BEFORE_COPY
-const TRIES_BEFORE_COPY: u32 = 3;
+const ATTEMPTS_BEFORE_COPY: u32 = 3;
 /// Maximum size of a repair fetch. A single batch may exceed it.
 const FETCH_BYTES: i32 = 1 << 20;
 const FETCH_TIMEOUT: Duration = Duration::from_secs(30);
@@ -75,8 +73,7 @@ pub(crate) struct Repairs {
 struct RepairState {
     hosted: Arc<HostedPartition>,
     /// Number of consecutive unsuccessful attempts.
-    // RENAME tries attempts
-    tries: u32,
+    attempts: u32,
     in_flight: bool,
 }
 
@@ -93,23 +90,23 @@ impl Replicas {
     /// log to locate it.
     pub fn on_corruption(&self, cx: &mut Context<'_>, hosted: &Arc<HostedPartition>) {
         if !hosted.needs_repair() {
-            return self.scrub_suspect(cx, hosted);
+            return self.scrub_with_priority(cx, hosted);
         }
         let key = (hosted.topic_id, hosted.name.partition);
-        let case = RepairState {
+        let repair_state = RepairState {
             hosted: Arc::clone(hosted),
-            tries: 0,
+            attempts: 0,
             in_flight: false,
         };
         {
-            let mut cases = locked(&self.repairs.state);
-            if cases
+            let mut repairs = locked(&self.repairs.state);
+            if repairs
                 .get(&key)
-                .is_some_and(|known| known.hosted.serial == hosted.serial)
+                .is_some_and(|current| current.hosted.serial == hosted.serial)
             {
                 return;
             }
-            cases.insert(key, case);
+            repairs.insert(key, repair_state);
         }
         self.shared.deadlines.schedule(
             cx.now.instant + BACKOFF_MIN,
@@ -121,28 +118,37 @@ impl Replicas {
     /// Makes a repair attempt for each corrupt replica that has none in flight.
     pub fn on_repair_timer(&self, cx: &mut Context<'_>) {
         let idle: Vec<_> = {
-            let cases = locked(&self.repairs.state);
-            let idle = cases.iter().filter(|(_, case)| !case.in_flight);
-            idle.map(|(key, case)| (*key, Arc::clone(&case.hosted), case.tries))
-                .collect()
+            let repairs = locked(&self.repairs.state);
+            let idle = repairs
+                .iter()
+                .filter(|(_, repair_state)| !repair_state.in_flight);
+            idle.map(|(key, repair_state)| {
+                (
+                    *key,
+                    Arc::clone(&repair_state.hosted),
+                    repair_state.attempts,
+                )
+            })
+            .collect()
         };
-        let mut fewest_tries = None;
-        for (key, hosted, tries) in idle {
+        let mut fewest_attempts = None;
+        for (key, hosted, attempts) in idle {
             let is_hosted = self
                 .partitions
                 .get(key.0, key.1)
-                .is_some_and(|known| known.serial == hosted.serial);
+                .is_some_and(|current| current.serial == hosted.serial);
             if !is_hosted {
                 locked(&self.repairs.state).remove(&key);
                 continue;
             }
-            if self.try_repair(cx, key, &hosted, tries) {
-                fewest_tries = Some(fewest_tries.map_or(tries, |fewest: u32| fewest.min(tries)));
+            if self.try_repair(cx, key, &hosted, attempts) {
+                fewest_attempts =
+                    Some(fewest_attempts.map_or(attempts, |fewest: u32| fewest.min(attempts)));
             }
         }
         self.send_directory_assignments(cx);
-        if let Some(tries) = fewest_tries {
-            let pause = (BACKOFF_MIN * (1 << tries.min(10))).min(BACKOFF_MAX);
+        if let Some(attempts) = fewest_attempts {
+            let pause = (BACKOFF_MIN * (1 << attempts.min(10))).min(BACKOFF_MAX);
             self.shared.deadlines.schedule(
                 cx.now.instant + pause,
                 TimerEvent::Task(Task::Repair),
@@ -157,19 +163,19 @@ impl Replicas {
         cx: &mut Context<'_>,
         key: Key,
         hosted: &Arc<HostedPartition>,
-        tries: u32,
+        attempts: u32,
     ) -> bool {
         let image = self.shared.image.load();
         let Some(registration) = image.partition(key.0, key.1) else {
             return true;
         };
         if self.advance_copy(cx, hosted, registration) {
-            if let Some(case) = locked(&self.repairs.state).get_mut(&key) {
-                case.tries = COPY_CHECK_TRIES;
+            if let Some(repair_state) = locked(&self.repairs.state).get_mut(&key) {
+                repair_state.attempts = COPY_POLL_ATTEMPTS;
             }
             return true;
         }
-        let (first, leads) = {
+        let (first, is_leader) = {
             let hosted = hosted.lock();
             let first = hosted.log.corrupt_ranges().first().cloned();
             (first, matches!(hosted.replica.role(), Role::Leader(_)))
@@ -179,28 +185,28 @@ impl Replicas {
             self.end_repair(key, hosted);
             return false;
         };
-        if let Some(case) = locked(&self.repairs.state).get_mut(&key) {
-            case.tries = case.tries.saturating_add(1);
+        if let Some(repair_state) = locked(&self.repairs.state).get_mut(&key) {
+            repair_state.attempts = repair_state.attempts.saturating_add(1);
         }
-        if self.hand_over_leadership(hosted, (&image, registration), leads) {
+        if self.hand_over_leadership(hosted, (&image, registration), is_leader) {
             return true;
         }
         let sources = self.repair_sources(&image, registration);
-        let Some(&source) = sources.get(tries as usize % sources.len().max(1)) else {
+        let Some(&source) = sources.get(attempts as usize % sources.len().max(1)) else {
             return true;
         };
         let Some(endpoint) = self.shared.replication_endpoint(&image, source) else {
             return true;
         };
-        let wanted = RepairFetch {
+        let fetch = RepairFetch {
             key,
             serial: hosted.serial,
             from: first.start,
             source,
-            may_copy: source == registration.leader && tries >= TRIES_BEFORE_COPY,
+            may_copy: source == registration.leader && attempts >= ATTEMPTS_BEFORE_COPY,
         };
-        if let Some(case) = locked(&self.repairs.state).get_mut(&key) {
-            case.in_flight = true;
+        if let Some(repair_state) = locked(&self.repairs.state).get_mut(&key) {
+            repair_state.in_flight = true;
         }
         let to = Target {
             node: source,
@@ -209,10 +215,10 @@ impl Replicas {
             lane: LANE_REPAIR,
             timeout: FETCH_TIMEOUT,
         };
-        let request = repair_request(&wanted);
+        let request = repair_request(&fetch);
         self.calls
-            .send(cx, to, request, move |replicas, cx, answer| {
-                replicas.on_repair_fetched(cx, wanted, answer);
+            .send(cx, to, request, move |replicas, cx, response| {
+                replicas.on_repair_fetched(cx, fetch, response);
             });
         false
     }
@@ -223,14 +229,14 @@ impl Replicas {
         &self,
         hosted: &HostedPartition,
         (image, registration): (&Image, &PartitionRegistration),
-        leads: bool,
+        is_leader: bool,
     ) -> bool {
         // The intended successors may have failed in the meantime. Repair fetches are not served
         // while the partition has no leader, so allow this replica to lead again.
         if !registration.has_leader() {
             self.unblock_leadership(hosted, LeadershipBlock::Corrupt);
         }
-        if leads && self.can_transfer_leadership(image, registration) {
+        if is_leader && self.can_transfer_leadership(image, registration) {
             if self.block_leadership(hosted, LeadershipBlock::Corrupt) {
                 tracing::warn!(
                     name: "a damaged leader transfers leadership", partition = %hosted.name,
@@ -260,10 +266,10 @@ impl Replicas {
         let can_lead = |id: &BrokerId| {
             let broker = image.broker(*id).filter(|broker| broker.is_active());
             let directory = registration.directory(*id);
-            let has = |broker: &metadata::BrokerRegistration| {
+            let has_directory = |broker: &metadata::BrokerRegistration| {
                 directory.is_none_or(|directory| broker.has_online_directory(directory))
             };
-            *id != self.shared.id && broker.is_some_and(|broker| has(broker))
+            *id != self.shared.id && broker.is_some_and(|broker| has_directory(broker))
         };
         registration
             .in_sync
@@ -275,7 +281,7 @@ impl Replicas {
     /// Returns the brokers to fetch from, in order of preference: the leader, the ISR members, then
     /// the other replicas.
     fn repair_sources(&self, image: &Image, registration: &PartitionRegistration) -> Vec<BrokerId> {
-        let is_there = |id: &BrokerId| {
+        let is_available = |id: &BrokerId| {
             *id != self.shared.id && image.broker(*id).is_some_and(|broker| !broker.fenced)
         };
         let mut sources: Vec<BrokerId> = Vec::new();
@@ -284,7 +290,7 @@ impl Replicas {
             .into_iter()
             .chain(registration.in_sync.iter().copied())
             .chain(registration.replicas.iter().copied());
-        for id in in_order.filter(is_there) {
+        for id in in_order.filter(is_available) {
             if !sources.contains(&id) {
                 sources.push(id);
             }
@@ -298,8 +304,8 @@ impl Replicas {
         fetch: RepairFetch,
         result: Result<FetchResponse, CallError>,
     ) {
-        let known = self.partitions.get(fetch.key.0, fetch.key.1);
-        let Some(hosted) = known.filter(|known| known.serial == fetch.serial) else {
+        let current = self.partitions.get(fetch.key.0, fetch.key.1);
+        let Some(hosted) = current.filter(|current| current.serial == fetch.serial) else {
             locked(&self.repairs.state).remove(&fetch.key);
             return;
         };
@@ -313,34 +319,34 @@ impl Replicas {
             }
             repair
         });
-        let why = match repaired {
+        let reason = match repaired {
             Ok(Ok(repair)) => {
                 let files = vec![repair.file()];
-                let work = DiskJob::Repair(hosted, repair);
-                return self.begin_disk_job(cx, work, files);
+                let disk_job = DiskJob::Repair(hosted, repair);
+                return self.begin_disk_job(cx, disk_job, files);
             }
             Ok(Err(error)) if cx.effects.note_disk_failure(&hosted, &error) => return,
-            Ok(Err(LogError::InvalidBatch(why))) | Err(why) => why,
+            Ok(Err(LogError::InvalidBatch(reason))) | Err(reason) => reason,
             Ok(Err(error)) => error.to_string(),
         };
         tracing::warn!(
             name: "damage cannot be repaired yet", partition = %hosted.name, from = %fetch.from,
             asked = %fetch.source,
-            "cannot repair corrupt records yet: {why}. Trying again"
+            "cannot repair corrupt records yet: {reason}. Trying again"
         );
         self.schedule_repair_retry(cx, fetch.key);
     }
 
     fn schedule_repair_retry(&self, cx: &mut Context<'_>, key: Key) {
-        let tries = {
-            let mut cases = locked(&self.repairs.state);
-            let Some(case) = cases.get_mut(&key) else {
+        let attempts = {
+            let mut repairs = locked(&self.repairs.state);
+            let Some(repair_state) = repairs.get_mut(&key) else {
                 return;
             };
-            case.in_flight = false;
-            case.tries
+            repair_state.in_flight = false;
+            repair_state.attempts
         };
-        let pause = (BACKOFF_MIN * (1 << tries.min(10))).min(BACKOFF_MAX);
+        let pause = (BACKOFF_MIN * (1 << attempts.min(10))).min(BACKOFF_MAX);
         self.shared.deadlines.schedule(
             cx.now.instant + pause,
             TimerEvent::Task(Task::Repair),
@@ -378,9 +384,9 @@ impl Replicas {
             }
         }
         let key = (hosted.topic_id, hosted.name.partition);
-        if let Some(case) = locked(&self.repairs.state).get_mut(&key) {
-            case.in_flight = false;
-            case.tries = 0;
+        if let Some(repair_state) = locked(&self.repairs.state).get_mut(&key) {
+            repair_state.in_flight = false;
+            repair_state.attempts = 0;
         }
         self.on_repair_timer(cx);
     }
@@ -424,8 +430,12 @@ fn repair_request(fetch: &RepairFetch) -> FetchRequest {
 }
 
 fn decode_batches(result: Result<FetchResponse, CallError>) -> Result<Vec<Batch>, String> {
-    let response = result
-        .map_err(|error| format!("the other replica did not respond: {}", describe(&error)))?;
+    let response = result.map_err(|error| {
+        format!(
+            "the other replica did not respond: {}",
+            describe_call_error(&error)
+        )
+    })?;
     let topics = response.responses.into_iter();
     let partition = topics.flat_map(|topic| topic.partitions).next();
     let code = partition
@@ -441,15 +451,3 @@ fn decode_batches(result: Result<FetchResponse, CallError>) -> Result<Vec<Batch>
         .collect::<Result<_, _>>()
         .map_err(|error| error.to_string())
 }
-// RENAME all case repair_state
-// RENAME all cases repairs
-// RENAME all known current
-// RENAME all wanted fetch
-// RENAME all answer response
-// RENAME all leads is_leader
-// RENAME all has has_directory
-// RENAME all is_there is_available
-// RENAME all why reason
-// RENAME all work disk_job
-// RENAME all tries attempts
-// RENAME all fewest_tries fewest_attempts

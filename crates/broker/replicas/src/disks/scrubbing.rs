@@ -102,8 +102,7 @@ impl Replicas {
     }
 
     /// Scrubs this log first because a read has hit corruption.
-    // RENAME scrub_suspect scrub_with_priority
-    pub(crate) fn scrub_suspect(&self, cx: &mut Context<'_>, hosted: &Arc<HostedPartition>) {
+    pub(crate) fn scrub_with_priority(&self, cx: &mut Context<'_>, hosted: &Arc<HostedPartition>) {
         {
             let mut state = locked(&self.scrubber.state);
             state
@@ -126,11 +125,11 @@ impl Replicas {
         let Some(interval) = self.shared.config.log.scrub_interval else {
             return;
         };
-        let is_over = {
+        let is_pass_complete = {
             let state = locked(&self.scrubber.state);
             state.queue.is_empty() && !state.in_flight && cx.now.instant >= state.pass_ends
         };
-        if is_over {
+        if is_pass_complete {
             let all = self.partitions.all();
             let sizes = all
                 .iter()
@@ -160,30 +159,30 @@ impl Replicas {
                 }
                 let suspect = state.suspects.pop_front();
                 let is_suspect = suspect.is_some();
-                let Some((hosted, place)) = suspect.or_else(|| {
+                let Some((hosted, position)) = suspect.or_else(|| {
                     state.slices_left = state.slices_left.saturating_sub(1);
                     state.queue.pop_front()
                 }) else {
                     return;
                 };
                 state.in_flight = true;
-                state.position = place;
-                (hosted, place, is_suspect)
+                state.position = position;
+                (hosted, position, is_suspect)
             };
-            let (hosted, place, is_suspect) = next;
+            let (hosted, position, is_suspect) = next;
             // A separate statement, so that the partition lock is released before the next lock is
             // acquired.
-            let begun = hosted
+            let started = hosted
                 .lock_unless_stalled()
-                .map(|mut state| state.log.begin_scrub(place, SLICE_BYTES));
-            let Some(begun) = begun else {
+                .map(|mut state| state.log.begin_scrub(position, SLICE_BYTES));
+            let Some(started) = started else {
                 return locked(&self.scrubber.state).postpone(cx.now.instant, hosted, is_suspect);
             };
-            match begun {
+            match started {
                 Ok(Some(scrub)) => {
                     let scrub = Arc::new(scrub);
-                    let work = DiskJob::Scrub(hosted, Arc::clone(&scrub), is_suspect);
-                    let job = self.disk_jobs.begin(cx.now.instant, work);
+                    let disk_job = DiskJob::Scrub(hosted, Arc::clone(&scrub), is_suspect);
+                    let job = self.disk_jobs.begin(cx.now.instant, disk_job);
                     cx.out.push(Output::Run(job, scrub));
                     return;
                 }
@@ -214,10 +213,10 @@ impl Replicas {
         };
         let next = match finished {
             Ok(scrubbed) => {
-                if let Some(found) = scrubbed.found {
+                if let Some(corrupt) = scrubbed.new_corrupt_offsets {
                     tracing::error!(
                         name: "scrubbing finds damage", partition = %hosted.name,
-                        from = %found.start, up_to = %found.end,
+                        from = %corrupt.start, up_to = %corrupt.end,
                         "records are corrupt on disk: this broker does not return them, and \
                          fetches them from another replica"
                     );
@@ -245,8 +244,3 @@ impl Replicas {
         }
     }
 }
-// RENAME all place position
-// RENAME all begun started
-// RENAME all found corrupt
-// RENAME all is_over is_pass_complete
-// RENAME all work disk_job

@@ -16,8 +16,7 @@ use crate::runtime::sync::Mutex;
 /// Mean duration at or above which appends count as slow.
 const SLOW_APPEND: Duration = Duration::from_millis(100);
 /// The number of consecutive slow samples after which a directory is slow.
-// RENAME SAMPLES SLOW_SAMPLES_MIN
-const SAMPLES: u32 = 4;
+const SLOW_SAMPLES_MIN: u32 = 4;
 
 /// Counts the appends of one replica. They never overlap, because each holds the partition lock.
 #[derive(Debug, Default)]
@@ -27,8 +26,7 @@ pub(crate) struct AppendCounter {
 }
 
 impl AppendCounter {
-    // RENAME count track_append
-    pub(crate) fn count<T>(&self, append: impl FnOnce() -> T) -> T {
+    pub(crate) fn track_append<T>(&self, append: impl FnOnce() -> T) -> T {
         self.is_in_progress.store(true, Ordering::Relaxed);
         let result = append();
         self.is_in_progress.store(false, Ordering::Relaxed);
@@ -70,7 +68,10 @@ impl SlowAppends {
         });
         let count = |index| (index, state.slow_samples.get(&index).map_or(1, |n| n + 1));
         state.slow_samples = slow.map(|(index, _)| count(index)).collect();
-        let lasting = state.slow_samples.iter().filter(|(_, n)| **n >= SAMPLES);
+        let lasting = state
+            .slow_samples
+            .iter()
+            .filter(|(_, n)| **n >= SLOW_SAMPLES_MIN);
         lasting.map(|(index, _)| *index).collect()
     }
 }
@@ -86,10 +87,10 @@ mod tests {
         let (mut now, mut slow) = (Instant(0), BTreeSet::new());
         for &(elapsed_ms, is_in_progress, completed) in samples {
             now = now + Duration::from_millis(elapsed_ms);
-            (0..completed).for_each(|_| counter.count(|| ()));
+            (0..completed).for_each(|_| counter.track_append(|| ()));
             let mut sample = || slow = appends.sample(now, [(0, &counter)].into_iter());
             match is_in_progress {
-                true => counter.count(sample),
+                true => counter.track_append(sample),
                 false => sample(),
             }
         }

@@ -16,8 +16,7 @@ use crate::runtime::context::Context;
 
 impl Replicas {
     /// Withdraws the replicas that block writes on a slow disk, and restores the recovered ones.
-    // RENAME review_disks check_slow_disks
-    pub fn review_disks(&self, cx: &mut Context<'_>) {
+    pub fn check_slow_disks(&self, cx: &mut Context<'_>) {
         let (now, lag_time) = (cx.now.instant, self.shared.config.replica.lag_time_max);
         // The flush limit leaves enough time to transfer leadership within the maximum lag time.
         let (flush_limit, progress_limit) = (lag_time * 3 / 5, lag_time * 3);
@@ -58,10 +57,10 @@ impl Replicas {
                 }
             };
             let problem = (&self.slow_disks, LeadershipBlock::SlowDisk);
-            let review = self.review_withdrawal(&hosted, problem, effect);
-            let is_dispensable = review != WithdrawalDecision::Needed;
+            let decision = self.update_withdrawal(&hosted, problem, effect);
+            let is_dispensable = decision != WithdrawalDecision::Needed;
             hosted.disk_flags.set_defers_truncation(is_dispensable);
-            if review == WithdrawalDecision::TransfersLeadership {
+            if decision == WithdrawalDecision::TransfersLeadership {
                 tracing::warn!(
                     name: "a leader on a slow disk transfers leadership", partition = %hosted.name,
                     "transferring leadership to another in-sync replica, because the disk of this \
@@ -94,4 +93,3 @@ impl Replicas {
         }
     }
 }
-// RENAME all review decision

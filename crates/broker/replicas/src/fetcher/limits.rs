@@ -5,8 +5,7 @@ use std::time::Duration;
 use settings::BrokerConfig;
 
 /// The default timeout, as a multiple of `replica.fetch.wait.max.ms`.
-// RENAME TIMEOUT_WAITS TIMEOUT_WAIT_MULTIPLE
-const TIMEOUT_WAITS: u32 = 4;
+const TIMEOUT_WAIT_MULTIPLE: u32 = 4;
 /// The lowest default timeout. It allows for several TCP retransmissions.
 const TIMEOUT_MIN: Duration = Duration::from_secs(2);
 
@@ -31,7 +30,7 @@ impl TimeoutRange {
         let max = replica.socket_timeout.max(replica.fetch_wait_max * 2);
         let min = match replica.is_socket_timeout_set {
             true => max,
-            false => (replica.fetch_wait_max * TIMEOUT_WAITS).max(TIMEOUT_MIN),
+            false => (replica.fetch_wait_max * TIMEOUT_WAIT_MULTIPLE).max(TIMEOUT_MIN),
         };
         let min = min.min(max);
         Self { min, max }

@@ -79,10 +79,14 @@ struct State {
 }
 
 impl State {
-    // RENAME move_to move_to_session
-    fn move_to(&mut self, key: Key, generation: u64, session_id: Option<SessionId>) -> bool {
+    fn move_to_session(
+        &mut self,
+        key: Key,
+        generation: u64,
+        session_id: Option<SessionId>,
+    ) -> bool {
         let before = self.session_ids.get(&key).copied();
-        if before.is_some_and(|(known, _)| known >= generation) {
+        if before.is_some_and(|(current, _)| current >= generation) {
             return false;
         }
         if let Some((_, Some(old))) = before
@@ -115,7 +119,7 @@ impl ReplicaFetcher {
                 Durability::PageCache => Lane::Fetch,
             },
         });
-        if state.stopped || !state.move_to(key, next_fetch.generation, session_id) {
+        if state.stopped || !state.move_to_session(key, next_fetch.generation, session_id) {
             return None;
         }
         if let (Some(id), Some(position)) = (session_id, next_fetch.position) {
@@ -168,8 +172,7 @@ impl ReplicaFetcher {
     }
 
     /// Removes a partition that is no longer hosted.
-    // RENAME forget remove_partition
-    pub(crate) fn forget(&self, key: Key) {
+    pub(crate) fn remove_partition(&self, key: Key) {
         let mut state = locked(&self.state);
         state.catching_up.remove(&key);
         if let Some((_, Some(id))) = state.session_ids.remove(&key)
@@ -243,7 +246,7 @@ impl Replicas {
     /// Resumes fetching after a flush, if the partition's records count as replicated only once
     /// they are flushed.
     pub(crate) fn resume_after_flush(&self, cx: &mut Context<'_>, hosted: &Arc<HostedPartition>) {
-        if hosted.follows_flushed()
+        if hosted.is_follower_requiring_flush()
             && let Some(id) = self.update_fetch_position(hosted, &mut cx.effects)
         {
             self.send_fetch(cx, id);
@@ -301,17 +304,17 @@ impl Replicas {
             return;
         };
         let serial = self.fetcher.serial.fetch_add(1, Ordering::Relaxed) + 1;
-        let ask = self.fetcher.with_session(id, |session| {
+        let fetch_spec = self.fetcher.with_session(id, |session| {
             Some((session.next_fetch(cx.now.instant, serial)?, session.limits))
         });
-        let Some((ask, limits)) = ask.flatten() else {
+        let Some((fetch_spec, limits)) = fetch_spec.flatten() else {
             return;
         };
         let mut bytes_max = u64::from(self.shared.config.replica.fetch_response_bytes_max);
         if id.lane == Lane::CatchUp {
             bytes_max = bytes_max.min(limits.catch_up_bytes());
         }
-        let request = self.fetch_request(broker_epoch, &ask, bytes_max);
+        let request = self.fetch_request(broker_epoch, &fetch_spec, bytes_max);
         let to = Target {
             node: id.leader,
             endpoint,
@@ -325,8 +328,8 @@ impl Replicas {
             sent_at: cx.now.instant,
         };
         self.calls
-            .send(cx, to, request, move |replicas, cx, answer| {
-                replicas.route_fetch_response(cx, fetch, answer);
+            .send(cx, to, request, move |replicas, cx, response| {
+                replicas.route_fetch_response(cx, fetch, response);
             });
     }
 
@@ -432,6 +435,3 @@ fn forgotten_topics(keys: &[Key]) -> Vec<ForgottenTopic> {
     }
     topics.into_iter().map(|(_, topic)| topic).collect()
 }
-// RENAME all ask fetch_spec
-// RENAME all answer response
-// RENAME all known current

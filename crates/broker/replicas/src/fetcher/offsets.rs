@@ -40,8 +40,8 @@ impl Replicas {
         id: SessionId,
         partitions: Vec<(Key, RequestedPosition)>,
     ) {
-        for (key, asked) in &partitions {
-            self.pause_following(cx, (id, *key), asked);
+        for (key, requested) in &partitions {
+            self.pause_following(cx, (id, *key), requested);
         }
         self.send_list_offsets(
             cx,
@@ -64,13 +64,13 @@ impl Replicas {
             EARLIEST
         };
         let mut topics: Vec<ListOffsetsTopic> = Vec::new();
-        for ((topic, partition), asked) in &query.partitions {
+        for ((topic, partition), requested) in &query.partitions {
             let Some(topic) = image.topics().by_id(*topic) else {
                 continue;
             };
             let partition = ListOffsetsPartition {
                 partition_index: partition.0,
-                current_leader_epoch: asked.leader_epoch.0,
+                current_leader_epoch: requested.leader_epoch.0,
                 timestamp,
             };
             match topics
@@ -97,10 +97,10 @@ impl Replicas {
             timeout: self.fetch_timeouts().max,
         };
         self.calls
-            .send(cx, to, request, move |replicas, cx, answer| {
+            .send(cx, to, request, move |replicas, cx, response| {
                 // Handling the response may truncate logs, so move it off this thread.
                 replicas.offload(cx, |replicas, cx| {
-                    replicas.on_leader_offsets(cx, query, answer)
+                    replicas.on_leader_offsets(cx, query, response)
                 });
             });
     }
@@ -132,7 +132,7 @@ impl Replicas {
                 },
             );
         };
-        for (key, asked) in partitions {
+        for (key, requested) in partitions {
             let (Some(&leader_log_start), Some(&leader_log_end)) =
                 (offsets.get(&key), ends.get(&key))
             else {
@@ -141,13 +141,13 @@ impl Replicas {
             let Some(hosted) = self.partitions.get(key.0, key.1) else {
                 continue;
             };
-            let refusal = FetchRejection::OffsetOutOfRange {
+            let rejection = FetchRejection::OffsetOutOfRange {
                 leader_log_start,
                 leader_log_end,
             };
             tracing::info!(
                 name: "a follower is outside of its leader's log",
-                partition = %hosted.name, offset = %asked.offset, %leader_log_start,
+                partition = %hosted.name, offset = %requested.offset, %leader_log_start,
                 %leader_log_end,
                 "the fetch offset of a replica is out of the leader's range: resetting the replica"
             );
@@ -155,12 +155,12 @@ impl Replicas {
             let unclean = self.losses.last_unclean_election(key.0, key.1);
             let outcome = hosted.apply_fetch_rejection(
                 cx.now,
-                rejected_fetch(&asked, refusal),
+                rejected_fetch(&requested, rejection),
                 unclean,
                 generations,
                 &mut cx.effects,
             );
-            self.apply_fetch_outcome(cx, &hosted, (id, key), &asked, outcome);
+            self.apply_fetch_outcome(cx, &hosted, (id, key), &requested, outcome);
         }
         self.send_fetch(cx, id);
     }
@@ -173,8 +173,8 @@ impl Replicas {
                 continue;
             };
             for partition in &topic.partitions {
-                let found = ErrorCode::from_code(partition.error_code) == Some(ErrorCode::None);
-                if found && partition.offset >= 0 {
+                let is_ok = ErrorCode::from_code(partition.error_code) == Some(ErrorCode::None);
+                if is_ok && partition.offset >= 0 {
                     let key = (id, PartitionIndex(partition.partition_index));
                     offsets.insert(key, Offset(partition.offset));
                 }
@@ -183,7 +183,3 @@ impl Replicas {
         offsets
     }
 }
-// RENAME all asked requested
-// RENAME all answer response
-// RENAME all refusal rejection
-// RENAME all found is_ok

@@ -28,7 +28,7 @@ impl Replicas {
     ) -> bool {
         let id = self.shared.id;
         let is_blocked = registration.directory(id) == Some(INCOMPLETE_DIRECTORY);
-        let can_block = self.can_block(&self.shared.image.load(), registration);
+        let can_block = self.can_block_leadership(&self.shared.image.load(), registration);
         let has_source = registration.has_leader() && registration.leader != id;
         let intact_copies = self.count_successors(&self.shared.image.load(), registration);
         let mut state = hosted.lock();
@@ -45,13 +45,13 @@ impl Replicas {
             cx.effects.note_disk_failure(hosted, &error);
         }
         let is_incomplete = state.is_incomplete();
-        let copies = registration.in_sync.iter().filter(|it| **it != id).count();
+        let other_isr_members = registration.in_sync.iter().filter(|it| **it != id).count();
         let is_new_copy = state.log.is_incomplete() || registration.adding_replicas.contains(&id);
         match state.completeness {
             // This log may have the only intact copy of a record that is corrupt on the leader.
             Completeness::Differs(
                 difference @ (Difference::MissedDeletions | Difference::Unrepairable),
-            ) if has_source && copies < 2 && !is_new_copy => {
+            ) if has_source && other_isr_members < 2 && !is_new_copy => {
                 state.completeness = Completeness::Complete;
                 warn_not_copied(hosted, difference);
             }
@@ -99,25 +99,24 @@ impl Replicas {
         if !state.log.has_lost_files() {
             return Ok(false);
         }
-        let leads = registration.leader == id;
+        let is_leader = registration.leader == id;
         // Without the ELR feature the last member cannot leave the ISR.
         let is_only_candidate = registration.replicas == [id]
             || (registration.in_sync == [id] && !image.eligible_leader_replicas_enabled());
         if is_only_candidate
-            || (leads && state.is_last_resort)
-            || (leads && !self.can_block(image, registration))
+            || (is_leader && state.is_last_resort)
+            || (is_leader && !self.can_block_leadership(image, registration))
         {
             return state.log.clear_lost_files().map(|()| false);
         }
         let is_removed = registration.directory(id) == Some(INCOMPLETE_DIRECTORY);
         state.is_last_resort = !registration.has_leader() && (state.is_last_resort || is_removed);
-        Ok(leads)
+        Ok(is_leader)
     }
 
     /// Returns whether a directory assignment can block this replica from leading. With an old
     /// `metadata.version`, the controller does not track directories.
-    // RENAME can_block can_block_leadership
-    fn can_block(&self, image: &Image, registration: &PartitionRegistration) -> bool {
+    fn can_block_leadership(&self, image: &Image, registration: &PartitionRegistration) -> bool {
         let directory = registration.directory(self.shared.id);
         let broker = image.broker(self.shared.id);
         directory.is_some_and(|it| it == LOST_DIRECTORY || !it.is_reserved())
@@ -125,17 +124,17 @@ impl Replicas {
     }
 
     fn begin_copy(&self, cx: &mut Context<'_>, hosted: &Arc<HostedPartition>, reason: Difference) {
-        let begun = hosted.change(cx.now, &mut cx.effects, |state| {
-            let begun = state.replica.follower().is_some().then(|| {
+        let started = hosted.change(cx.now, &mut cx.effects, |state| {
+            let started = state.replica.follower().is_some().then(|| {
                 state.copy_epoch = state.replica.leader_epoch();
                 let emptied = state.log.begin_copy(cx.now);
                 let (start, end) = (state.log.log_start_offset(), state.log.log_end_offset());
                 state.replica.on_truncated(start, end);
                 emptied.map(|()| state.completeness = Completeness::Complete)
             });
-            (begun, ReplicaEffects::default())
+            (started, ReplicaEffects::default())
         });
-        match begun {
+        match started {
             None => return,
             Some(Ok(())) => tracing::warn!(
                 name: "a replica is copied again", partition = %hosted.name,
@@ -158,6 +157,3 @@ fn warn_not_copied(hosted: &HostedPartition, difference: Difference) {
          partition", difference.reason()
     );
 }
-// RENAME all leads is_leader
-// RENAME all begun started
-// RENAME all copies other_isr_members

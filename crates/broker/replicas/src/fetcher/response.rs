@@ -13,7 +13,7 @@ use super::{Key, RequestedPosition, SentFetch, Session, SessionId};
 use crate::Replicas;
 use crate::fetcher::throttles::is_in_sync;
 use crate::partitions::{FetchOutcome, FetchedData, HostedPartition, RejectedFetch};
-use crate::runtime::calls::describe;
+use crate::runtime::calls::describe_call_error;
 use crate::runtime::context::Context;
 use crate::runtime::shared::ImageView;
 
@@ -62,7 +62,7 @@ impl Replicas {
                         .with_session(id, |session| session.limits.on_timeout(range));
                 }
                 self.note_unreachable(cx, id.leader, &error);
-                self.on_fetch_failed(cx, id, serial, describe(&error));
+                self.on_fetch_failed(cx, id, serial, describe_call_error(&error));
             }
             Ok(response) => match ErrorCode::from_code(response.error_code) {
                 Some(ErrorCode::None) => {
@@ -80,8 +80,8 @@ impl Replicas {
                         .with_session(id, |session| session.restart(serial));
                 }
                 error => {
-                    let why = error.map_or("an unknown error", ErrorCode::name);
-                    self.on_fetch_failed(cx, id, serial, why);
+                    let reason = error.map_or("an unknown error", ErrorCode::name);
+                    self.on_fetch_failed(cx, id, serial, reason);
                 }
             },
         }
@@ -90,7 +90,7 @@ impl Replicas {
 
     /// Resets the session and backs off after a failed fetch, because the leader's session state is
     /// now unknown.
-    fn on_fetch_failed(&self, cx: &mut Context<'_>, id: SessionId, serial: u64, why: &str) {
+    fn on_fetch_failed(&self, cx: &mut Context<'_>, id: SessionId, serial: u64, reason: &str) {
         let pause_max = self.shared.config.replica.fetch_backoff;
         let failed = self.fetcher.with_session(id, |session| {
             let first = session.restart(serial);
@@ -101,14 +101,13 @@ impl Replicas {
         };
         if failures == 1 {
             tracing::info!(
-                "cannot replicate from broker {}: {why}. Trying again",
+                "cannot replicate from broker {}: {reason}. Trying again",
                 id.leader
             );
         }
         self.schedule_fetch(until, id, cx.out);
     }
 
-    // RENAME local next remaining
     fn apply_fetch_response(
         &self,
         cx: &mut Context<'_>,
@@ -117,35 +116,36 @@ impl Replicas {
         response: FetchResponse,
     ) {
         let image = self.shared.image.load();
-        let mut outside = Vec::new();
+        let mut out_of_range = Vec::new();
         for topic in response.responses {
-            let mut is_named = false;
+            let mut logs_registered = false;
             let mut partitions = topic.partitions.into_iter();
             while let Some(data) = partitions.next() {
                 // Register the topic's remaining new logs in one batch, to save a flush for each.
-                if cx.effects.has_new_log && !std::mem::replace(&mut is_named, true) {
-                    let next = partitions.as_slice().iter().chain([&data]);
-                    let next = next.map(|it| (topic.topic_id, PartitionIndex(it.partition_index)));
-                    self.register_new_logs(next);
+                if cx.effects.has_new_log && !std::mem::replace(&mut logs_registered, true) {
+                    let remaining = partitions.as_slice().iter().chain([&data]);
+                    let remaining =
+                        remaining.map(|it| (topic.topic_id, PartitionIndex(it.partition_index)));
+                    self.register_new_logs(remaining);
                 }
                 let key = (topic.topic_id, PartitionIndex(data.partition_index));
-                let asked = self
+                let position = self
                     .fetcher
                     .with_session(id, |session| session.requested_position(serial, key));
-                let Some(asked) = asked.flatten() else {
+                let Some(position) = position.flatten() else {
                     continue;
                 };
                 if ErrorCode::from_code(data.error_code) == Some(ErrorCode::OffsetOutOfRange) {
-                    outside.push((key, asked));
+                    out_of_range.push((key, position));
                     continue;
                 }
                 let bytes = data.records.as_ref().map_or(0, Records::len);
-                self.apply_partition_data(cx, &image, (id, key), &asked, data);
+                self.apply_partition_data(cx, &image, (id, key), &position, data);
                 self.throttle_partition(cx, &image, (id, key), bytes);
             }
         }
-        if !outside.is_empty() {
-            self.query_log_ranges(cx, id, outside);
+        if !out_of_range.is_empty() {
+            self.query_log_ranges(cx, id, out_of_range);
         }
     }
 
@@ -161,8 +161,8 @@ impl Replicas {
         let until = throttle.record(key.0, key.1, bytes, cx.now.instant);
         let until = until.filter(|_| !is_in_sync(image, key.0, key.1, self.shared.id));
         let Some(until) = until else { return };
-        let held_back = |session: &mut Session| session.pause_until(key, until);
-        if self.fetcher.with_session(id, held_back) == Some(true) {
+        let pause = |session: &mut Session| session.pause_until(key, until);
+        if self.fetcher.with_session(id, pause) == Some(true) {
             self.schedule_fetch(until, id, cx.out);
         }
     }
@@ -176,23 +176,23 @@ impl Replicas {
         data: PartitionData,
     ) {
         let Some(hosted) = self.partitions.get(key.0, key.1) else {
-            return self.fetcher.forget(key);
+            return self.fetcher.remove_partition(key);
         };
         let generations = &self.fetcher.generations;
         let unclean = self.losses.last_unclean_election(key.0, key.1);
-        let refusal = match ErrorCode::from_code(data.error_code) {
+        let rejection = match ErrorCode::from_code(data.error_code) {
             Some(ErrorCode::None) => None,
             Some(ErrorCode::FencedLeaderEpoch) => Some(FetchRejection::FencedLeaderEpoch),
             error => {
-                let why = error.map_or("an unknown error", ErrorCode::name);
-                self.log_partition_error(&hosted, id, key, why);
+                let reason = error.map_or("an unknown error", ErrorCode::name);
+                self.log_partition_error(&hosted, id, key, reason);
                 Some(FetchRejection::Transient)
             }
         };
-        let outcome = match refusal {
-            Some(refusal) => hosted.apply_fetch_rejection(
+        let outcome = match rejection {
+            Some(rejection) => hosted.apply_fetch_rejection(
                 cx.now,
-                rejected_fetch(requested, refusal),
+                rejected_fetch(requested, rejection),
                 unclean,
                 generations,
                 &mut cx.effects,
@@ -269,7 +269,7 @@ impl Replicas {
 
     /// Logs a partition's fetch error. Only repeated errors cause a warning, since a new leader
     /// rejects fetches until it has applied the metadata.
-    fn log_partition_error(&self, hosted: &HostedPartition, id: SessionId, key: Key, why: &str) {
+    fn log_partition_error(&self, hosted: &HostedPartition, id: SessionId, key: Key, reason: &str) {
         const FAILURES_BEFORE_WARNING: u32 = 6;
         let failures = self
             .fetcher
@@ -277,12 +277,12 @@ impl Replicas {
         let partition = &hosted.name;
         if failures == Some(FAILURES_BEFORE_WARNING) {
             tracing::warn!(
-                "cannot replicate {partition} from its leader, broker {}: {why}. Trying again",
+                "cannot replicate {partition} from its leader, broker {}: {reason}. Trying again",
                 id.leader
             );
         } else {
             tracing::debug!(
-                "cannot replicate {partition} from its leader, broker {}, yet: {why}",
+                "cannot replicate {partition} from its leader, broker {}, yet: {reason}",
                 id.leader
             );
         }
@@ -296,10 +296,10 @@ fn may_flush(session: &Session, serial: u64, response: &FetchResponse) -> bool {
             let key = (topic.topic_id, PartitionIndex(data.partition_index));
             session
                 .requested_position(serial, key)
-                .is_some_and(|asked| {
+                .is_some_and(|position| {
                     data.diverging_epoch.epoch >= 0
-                        || asked.offset <= Offset(data.log_start_offset)
-                        || first_offset(data).is_some_and(|first| first != asked.offset)
+                        || position.offset <= Offset(data.log_start_offset)
+                        || first_offset(data).is_some_and(|first| first != position.offset)
                 })
         })
     })
@@ -354,9 +354,3 @@ fn validate_partition_data(
         log_start: Offset(data.log_start_offset),
     })
 }
-// RENAME all why reason
-// RENAME all outside out_of_range
-// RENAME all is_named logs_registered
-// RENAME all asked position
-// RENAME all refusal rejection
-// RENAME all held_back pause

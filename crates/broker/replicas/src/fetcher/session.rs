@@ -87,7 +87,7 @@ impl Session {
 
     /// Adds a partition or updates its position. A changed position ends any pause.
     pub(crate) fn put(&mut self, key: Key, generation: u64, position: FetchPosition) {
-        let Some(known) = self.partitions.get_mut(&key) else {
+        let Some(existing) = self.partitions.get_mut(&key) else {
             let followed = FollowedPartition {
                 generation,
                 position,
@@ -101,13 +101,13 @@ impl Session {
             self.changed.insert(key);
             return;
         };
-        known.generation = generation;
-        if known.position == position {
+        existing.generation = generation;
+        if existing.position == position {
             return;
         }
-        known.position = position;
-        known.failures = 0;
-        if let Some(until) = known.paused_until.take() {
+        existing.position = position;
+        existing.failures = 0;
+        if let Some(until) = existing.paused_until.take() {
             self.paused.remove(&(until, key));
         }
         self.forgotten.remove(&key);
@@ -217,15 +217,16 @@ impl Session {
     /// Builds the next fetch with the given serial number, or returns `None` if none should be sent
     /// now.
     pub(crate) fn next_fetch(&mut self, now: Instant, serial: u64) -> Option<SessionFetch> {
-        let opens = self.epoch == 0;
-        let hands_over = !self.handed_over.is_empty() && !self.forgotten.is_empty();
-        let fetches = self.partitions.len() > self.paused.len() || hands_over;
-        let has_changes = !self.changed.is_empty() || hands_over;
-        let adds = !opens && has_changes && self.in_flight.len() < IN_FLIGHT_MAX;
-        if now < self.not_before || !fetches || !(self.in_flight.is_empty() || adds) {
+        let is_full = self.epoch == 0;
+        let has_handover = !self.handed_over.is_empty() && !self.forgotten.is_empty();
+        let has_partitions = self.partitions.len() > self.paused.len() || has_handover;
+        let has_changes = !self.changed.is_empty() || has_handover;
+        let may_overtake = !is_full && has_changes && self.in_flight.len() < IN_FLIGHT_MAX;
+        if now < self.not_before || !has_partitions || !(self.in_flight.is_empty() || may_overtake)
+        {
             return None;
         }
-        let named: Vec<Key> = if opens {
+        let keys: Vec<Key> = if is_full {
             self.changed.clear();
             let active = self.partitions.iter();
             let active = active.filter(|(_, followed)| followed.paused_until.is_none());
@@ -233,27 +234,27 @@ impl Session {
         } else {
             std::mem::take(&mut self.changed).into_iter().collect()
         };
-        let mut partitions = Vec::with_capacity(named.len());
-        for key in named {
+        let mut partitions = Vec::with_capacity(keys.len());
+        for key in keys {
             if let Some(followed) = self.partitions.get_mut(&key) {
                 followed.sent_in = serial;
                 partitions.push((key, followed.position));
             }
         }
-        let ask = SessionFetch {
+        let fetch = SessionFetch {
             serial,
             session_id: self.id,
             session_epoch: self.epoch,
-            is_full: opens,
+            is_full,
             partitions,
             forgotten: std::mem::take(&mut self.forgotten).into_iter().collect(),
         };
-        if !opens {
+        if !is_full {
             self.epoch = self.epoch.checked_add(1).unwrap_or(1);
         }
         self.last_serial = serial;
         self.in_flight.insert(serial);
-        Some(ask)
+        Some(fetch)
     }
 
     /// Marks a fetch as completed. Returns false if it was not in flight.
@@ -336,8 +337,7 @@ mod tests {
 
     use super::*;
 
-    // RENAME PAUSE_MAX BACKOFF_MAX
-    const PAUSE_MAX: Duration = Duration::from_secs(1);
+    const BACKOFF_MAX: Duration = Duration::from_secs(1);
 
     fn key(partition: i32) -> Key {
         (TopicId::from_u128(7), PartitionIndex(partition))
@@ -365,8 +365,7 @@ mod tests {
     }
 
     /// Returns an established session with ID 9 and partitions 0, 1 and 2.
-    // RENAME open open_session
-    fn open() -> Session {
+    fn open_session() -> Session {
         let mut session = Session::default();
         for partition in 0..3 {
             session.put(key(partition), 1, position(10));
@@ -386,7 +385,7 @@ mod tests {
 
     #[test]
     fn incremental_fetch_lists_only_changed_partitions() {
-        let mut session = open();
+        let mut session = open_session();
         let fetch = session.next_fetch(now(0), 2).expect("waits at the leader");
         assert_eq!((fetch.session_id, fetch.session_epoch), (9, 1));
         assert_eq!(listed_partitions(&fetch), [0; 0]);
@@ -404,7 +403,7 @@ mod tests {
 
     #[test]
     fn removed_and_readded_partition_is_not_forgotten() {
-        let mut session = open();
+        let mut session = open_session();
         session.remove(key(2));
         session.put(key(2), 2, position(0));
         let fetch = session.next_fetch(now(0), 2).expect("sends a fetch");
@@ -416,7 +415,7 @@ mod tests {
 
     #[test]
     fn changed_position_invalidates_response_of_waiting_fetch() {
-        let mut session = open();
+        let mut session = open_session();
         session.next_fetch(now(0), 2).expect("waits");
         assert_eq!(session.next_fetch(now(0), 3), None, "nothing changed");
         session.put(key(1), 2, position(15));
@@ -454,13 +453,15 @@ mod tests {
 
     #[test]
     fn paused_partition_leaves_session_until_backoff_expires() {
-        let mut session = open();
+        let mut session = open_session();
         assert_eq!(
-            session.pause(now(5), key(1), 7, PAUSE_MAX),
+            session.pause(now(5), key(1), 7, BACKOFF_MAX),
             None,
             "another generation"
         );
-        let until = session.pause(now(5), key(1), 1, PAUSE_MAX).expect("pauses");
+        let until = session
+            .pause(now(5), key(1), 1, BACKOFF_MAX)
+            .expect("pauses");
         assert_eq!(until, now(15));
         assert_eq!(session.requested_position(9, key(1)), None);
         let fetch = session.next_fetch(now(5), 2).expect("the others continue");
@@ -478,7 +479,9 @@ mod tests {
             listed_partitions(&session.next_fetch(now(15), 3).expect("comes back")),
             [1]
         );
-        let until = session.pause(now(20), key(1), 2, PAUSE_MAX).expect("again");
+        let until = session
+            .pause(now(20), key(1), 2, BACKOFF_MAX)
+            .expect("again");
         assert_eq!(until, now(40), "twice as long");
         session.put(key(1), 3, position(11));
         session.complete_fetch(2);
@@ -493,7 +496,7 @@ mod tests {
 
     #[test]
     fn throttled_partition_leaves_session_until_throttle_ends() {
-        let mut session = open();
+        let mut session = open_session();
         assert!(session.pause_until(key(1), now(3000)));
         assert!(!session.pause_until(key(1), now(5000)), "already paused");
         let fetch = session.next_fetch(now(0), 2).expect("the others continue");
@@ -508,7 +511,7 @@ mod tests {
 
     #[test]
     fn session_lost_by_leader_is_recreated_once() {
-        let mut session = open();
+        let mut session = open_session();
         session.next_fetch(now(0), 2).expect("waits");
         session.put(key(1), 2, position(15));
         session.next_fetch(now(0), 3).expect("overtakes");
@@ -525,7 +528,7 @@ mod tests {
 
     #[test]
     fn new_registration_triggers_full_fetch() {
-        let mut session = open();
+        let mut session = open_session();
         session.next_fetch(now(0), 2).expect("waits");
         session.force_restart();
         assert_eq!(
@@ -546,10 +549,10 @@ mod tests {
 
     #[test]
     fn failed_fetch_backs_off_until_retry_is_forced() {
-        let mut session = open();
+        let mut session = open_session();
         session.next_fetch(now(0), 2).expect("sends a fetch");
         assert!(session.complete_fetch(2) && session.restart(2));
-        assert_eq!(session.back_off(now(0), PAUSE_MAX), (now(10), 1));
+        assert_eq!(session.back_off(now(0), BACKOFF_MAX), (now(10), 1));
         assert_eq!(session.next_fetch(now(9), 3), None);
         session.retry_now();
         assert!(session.next_fetch(now(9), 3).is_some());
@@ -557,7 +560,7 @@ mod tests {
 
     #[test]
     fn handover_completes_only_after_in_flight_fetch() {
-        let mut session = open();
+        let mut session = open_session();
         session.next_fetch(now(0), 2).expect("waits at the leader");
         (0..3).for_each(|partition| session.hand_over(key(partition)));
         assert_eq!(session.requested_position(2, key(1)), None);
@@ -572,7 +575,7 @@ mod tests {
 
     #[test]
     fn repeated_position_is_sent_while_another_fetch_waits() {
-        let mut session = open();
+        let mut session = open_session();
         session.next_fetch(now(0), 2).expect("waits at the leader");
         session.repeat_position(key(1));
         assert_eq!(
@@ -583,16 +586,8 @@ mod tests {
 
     #[test]
     fn backoff_doubles_up_to_configured_maximum() {
-        assert_eq!(backoff(0, PAUSE_MAX), Duration::from_millis(10));
-        assert_eq!(backoff(3, PAUSE_MAX), Duration::from_millis(80));
-        assert_eq!(backoff(40, PAUSE_MAX), PAUSE_MAX);
+        assert_eq!(backoff(0, BACKOFF_MAX), Duration::from_millis(10));
+        assert_eq!(backoff(3, BACKOFF_MAX), Duration::from_millis(80));
+        assert_eq!(backoff(40, BACKOFF_MAX), BACKOFF_MAX);
     }
 }
-// RENAME all known existing
-// RENAME all opens is_full
-// RENAME all hands_over has_handover
-// RENAME all fetches has_partitions
-// RENAME all adds may_overtake
-// RENAME all named keys
-// RENAME all ask fetch
-// RENAME all asked position

@@ -47,8 +47,7 @@ impl UnreachableLeaders {
     }
 
     /// Recomputes [`Self::has_recent`] after time has passed or a leader has responded again.
-    // RENAME review refresh_recent
-    pub fn review(&self, now: Instant) {
+    pub fn refresh_recent(&self, now: Instant) {
         let since = locked(&self.since);
         let any_recent = since
             .values()
@@ -72,11 +71,11 @@ impl UnreachableLeaders {
             return false;
         }
         let mut since = locked(&self.since);
-        let was_there = since.remove(&leader).is_some();
-        if was_there {
+        let was_present = since.remove(&leader).is_some();
+        if was_present {
             self.any.store(!since.is_empty(), Ordering::Release);
         }
-        was_there
+        was_present
     }
 }
 
@@ -91,16 +90,14 @@ impl Replicas {
     ) {
         if *error != CallError::TimedOut && self.unreachable.add(cx.now.instant, leader) {
             let until = cx.now.instant + ELECTION_WAIT;
-            let due = TimerEvent::Task(Task::LeaderQueries);
-            self.shared.deadlines.schedule(until, due, cx.out);
+            let event = TimerEvent::Task(Task::LeaderQueries);
+            self.shared.deadlines.schedule(until, event, cx.out);
         }
     }
 
     /// Records a successful fetch response from `leader`.
     pub(crate) fn note_reachable(&self, cx: &mut Context<'_>, leader: BrokerId) {
         self.leader_probes.note_fetch_response(leader);
-        cx.effects.leader_is_back |= self.unreachable.remove(leader);
+        cx.effects.leader_became_reachable |= self.unreachable.remove(leader);
     }
 }
-// RENAME all was_there was_present
-// RENAME all due event

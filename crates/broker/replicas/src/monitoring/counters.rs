@@ -84,9 +84,9 @@ impl Counters {
         before: &PartitionRegistration,
         after: &PartitionRegistration,
     ) {
-        let lacks = |these: &PartitionRegistration, those: &PartitionRegistration| {
-            let mut members = those.in_sync.iter();
-            members.any(|member| !these.in_sync.contains(member))
+        let lacks = |registration: &PartitionRegistration, other: &PartitionRegistration| {
+            let mut members = other.in_sync.iter();
+            members.any(|member| !registration.in_sync.contains(member))
         };
         if lacks(after, before) {
             self.isr_shrinks.increment();
@@ -135,10 +135,10 @@ impl Counters {
                 |it| &it.failed_fetch_requests,
             ),
         ];
-        for (metric, all, of_topic) in by_topic {
-            text.value(metric, all.sum());
+        for (metric, total, topic_counter) in by_topic {
+            text.value(metric, total.sum());
             for (topic, counters) in topics::by_name(partitions) {
-                text.labelled(metric, &[topic], of_topic(counters).sum());
+                text.labelled(metric, &[topic], topic_counter(counters).sum());
             }
         }
         for (api, counter) in &self.requests {
@@ -214,7 +214,3 @@ mod tests {
         assert!(!text.contains("Vote"));
     }
 }
-// RENAME all of_topic topic_counter
-// RENAME all these registration
-// RENAME all those other
-// RENAME all all total

@@ -30,7 +30,13 @@ struct Entry {
 }
 
 impl ElrAges {
-    pub(crate) fn update(&self, now: Instant, own: BrokerId, key: Key, change: &PartitionChange) {
+    pub(crate) fn update(
+        &self,
+        now: Instant,
+        broker_id: BrokerId,
+        key: Key,
+        change: &PartitionChange,
+    ) {
         if change.after.eligible_leaders.is_empty() {
             return self.remove(key);
         }
@@ -40,7 +46,7 @@ impl ElrAges {
         let since = entries.get(&key).map(|entry| entry.since);
         let entry = Entry {
             since: since.unwrap_or(is_new.then_some(now)),
-            is_leader: change.after.leader == own,
+            is_leader: change.after.leader == broker_id,
         };
         entries.insert(key, entry);
     }
@@ -57,4 +63,3 @@ impl ElrAges {
         entries.values().filter(|it| it.is_leader).all(is_recent)
     }
 }
-// RENAME all own broker_id

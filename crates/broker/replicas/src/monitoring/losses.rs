@@ -19,14 +19,11 @@ use crate::locked;
 use crate::runtime::sync::Mutex;
 
 /// Maximum number of losses that are exported as individual metrics.
-// RENAME REPORTED_MAX LOSS_METRICS_MAX
-const REPORTED_MAX: usize = 100;
+const LOSS_METRICS_MAX: usize = 100;
 /// Maximum number of losses per partition in a response.
-// RENAME PER_RESPONSE_MAX LOSSES_PER_RESPONSE_MAX
-const PER_RESPONSE_MAX: usize = 5;
+const LOSSES_PER_RESPONSE_MAX: usize = 5;
 /// Maximum number of losses kept in memory.
-// RENAME KEPT_MAX LOSSES_IN_MEMORY_MAX
-const KEPT_MAX: usize = 1_000;
+const LOSSES_IN_MEMORY_MAX: usize = 1_000;
 
 /// A range of records that one replica has lost.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -122,8 +119,8 @@ impl Losses {
         partition: PartitionIndex,
     ) -> LeaderEpoch {
         let state = locked(&self.state);
-        let known = state.unclean.get(&(topic, partition));
-        known.copied().unwrap_or(LeaderEpoch::NONE)
+        let epoch = state.unclean.get(&(topic, partition));
+        epoch.copied().unwrap_or(LeaderEpoch::NONE)
     }
 }
 
@@ -134,17 +131,20 @@ pub fn recent_losses_for_partition<'a>(
     topic: TopicId,
     partition: &TopicPartition,
 ) -> Vec<&'a str> {
-    let wanted = [
+    let required_fields = [
         format!("partition={partition}"),
         format!("topic.id={topic}"),
     ];
-    let is_of = |line: &&str| {
-        wanted
+    let matches_partition = |line: &&str| {
+        required_fields
             .iter()
             .all(|word| line.split(' ').any(|it| it == word))
     };
     let lines = lines.iter().rev().map(String::as_str);
-    let mut newest: Vec<&str> = lines.filter(is_of).take(PER_RESPONSE_MAX).collect();
+    let mut newest: Vec<&str> = lines
+        .filter(matches_partition)
+        .take(LOSSES_PER_RESPONSE_MAX)
+        .collect();
     newest.reverse();
     newest
 }
@@ -161,10 +161,11 @@ impl Replicas {
     }
 
     /// Returns the formatted losses stored in all readable log directories.
-    // RENAME stored_losses read_data_loss_reports
-    pub fn stored_losses(&self) -> Vec<String> {
+    pub fn read_data_loss_reports(&self) -> Vec<String> {
         let directories = self.online_directories();
-        let read = directories.iter().map(|(_, directory)| directory.losses());
+        let read = directories
+            .iter()
+            .map(|(_, directory)| directory.read_loss_reports());
         read.flat_map(|lines| {
             lines.unwrap_or_else(|error| {
                 tracing::warn!(%error, "cannot read the list of lost records in a log directory");
@@ -177,7 +178,7 @@ impl Replicas {
     /// Writes the total number of lost records and the most recent losses as metrics.
     pub(crate) fn expose_losses(&self, text: &mut Exposition) {
         text.value(&metric::LOST_RECORDS, self.lost_records());
-        for loss in self.losses().iter().rev().take(REPORTED_MAX) {
+        for loss in self.losses().iter().rev().take(LOSS_METRICS_MAX) {
             let labels = [
                 loss.partition.topic.to_string(),
                 loss.partition.partition.to_string(),
@@ -207,18 +208,15 @@ impl Replicas {
         }
         let line = loss.to_string();
         let directory = self.online_directory(loss.directory);
-        let written = directory.map(|directory| directory.add_loss(&line));
+        let written = directory.map(|directory| directory.append_loss_report(&line));
         if let Some(Err(error)) = written {
             tracing::error!(%error, "cannot save the list of lost records in a log directory");
         }
         let mut state = locked(&self.losses.state);
         state.records += loss.extent.records;
-        if state.recent.len() == KEPT_MAX {
+        if state.recent.len() == LOSSES_IN_MEMORY_MAX {
             state.recent.pop_front();
         }
         state.recent.push_back(loss);
     }
 }
-// RENAME all known epoch
-// RENAME all wanted required_fields
-// RENAME all is_of matches_partition

@@ -93,7 +93,6 @@ impl Replicas {
     /// Returns the problems of this broker's replicas of `topic`. Replicas in an offline log
     /// directory are omitted, because the directory itself is reported. Never blocks on a partition
     /// lock that is held by a slow disk operation.
-    // RENAME local found replica_problems
     pub fn problems(&self, topic: &Topic) -> Vec<(PartitionIndex, ReplicaProblem)> {
         let mut problems = Vec::new();
         let unreachable = self.leader_probes.unreachable();
@@ -109,8 +108,8 @@ impl Replicas {
             }
             match self.partitions.get(topic.id, index) {
                 Some(hosted) => {
-                    let found = self.problems_of(&hosted).into_iter();
-                    problems.extend(found.map(|problem| (index, problem)));
+                    let replica_problems = self.replica_problems(&hosted).into_iter();
+                    problems.extend(replica_problems.map(|problem| (index, problem)));
                 }
                 None if self.offline.contains_replica(topic.id, index) => {}
                 None => problems.push((index, ReplicaProblem::NotOpen)),
@@ -119,8 +118,7 @@ impl Replicas {
         problems
     }
 
-    // RENAME problems_of replica_problems
-    fn problems_of(&self, hosted: &HostedPartition) -> Vec<ReplicaProblem> {
+    fn replica_problems(&self, hosted: &HostedPartition) -> Vec<ReplicaProblem> {
         let mut problems = Vec::new();
         if self.full_disks.contains(hosted.directory) {
             problems.push(ReplicaProblem::DiskFull);
@@ -146,13 +144,12 @@ impl Replicas {
     }
 
     /// Writes the number of replicas with each kind of problem.
-    // RENAME local found kinds
     pub(crate) fn expose_problems(&self, text: &mut Exposition, image: &Image) {
         let problems = image.topics().iter().flat_map(|topic| self.problems(topic));
-        let found: Vec<&str> = problems.map(|(_, problem)| problem.kind()).collect();
-        debug_assert!(found.iter().all(|kind| KINDS.contains(kind)));
+        let kinds: Vec<&str> = problems.map(|(_, problem)| problem.kind()).collect();
+        debug_assert!(kinds.iter().all(|kind| KINDS.contains(kind)));
         for kind in KINDS {
-            let count = found.iter().filter(|found| **found == kind).count();
+            let count = kinds.iter().filter(|kinds| **kinds == kind).count();
             text.labelled(&metric::PROBLEM_REPLICAS, &[kind], count);
         }
     }

@@ -35,11 +35,11 @@ impl Replicas {
                 let mut hosted = partition.lock();
                 let last_stable = hosted.last_stable_offset();
                 let (replica, offsets) = (&hosted.replica, hosted.replica.offsets());
-                let epochs = hosted.log.loaded_epochs().map(|known| {
-                    let entries = known.entries().iter();
+                let epochs = hosted.log.loaded_epochs().map(|loaded| {
+                    let entries = loaded.entries().iter();
                     entries.map(|it| (it.epoch, it.start_offset)).collect()
                 });
-                let leads = replica
+                let isr = replica
                     .leader()
                     .map(|leader| leader.in_sync().committed().members().to_vec());
                 ReplicaView {
@@ -47,7 +47,7 @@ impl Replicas {
                     name: partition.name.clone(),
                     leader_epoch: replica.leader_epoch(),
                     partition_epoch: replica.partition_epoch(),
-                    isr_if_leader: leads,
+                    isr_if_leader: isr,
                     log_start: offsets.log_start,
                     high_watermark: offsets.high_watermark,
                     last_stable,
@@ -59,5 +59,3 @@ impl Replicas {
             .collect()
     }
 }
-// RENAME all known loaded
-// RENAME all leads isr

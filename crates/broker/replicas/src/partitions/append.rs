@@ -107,15 +107,16 @@ impl HostedPartition {
         ) -> Result<(CompletedWrite, ReplicaEffects), AppendFailure>,
     ) -> Result<AppendInfo, AppendFailure> {
         self.change(now, effects, |hosted| {
-            let (written, consequences) = match self.disk_flags.appends.count(|| append(hosted)) {
-                Ok((written, consequences)) => (Ok(written), consequences),
-                Err(failure) => {
-                    if let AppendFailure::Log(error) = &failure {
-                        self.disk_flags.note_append_error(error);
+            let (written, replica_effects) =
+                match self.disk_flags.appends.track_append(|| append(hosted)) {
+                    Ok((written, replica_effects)) => (Ok(written), replica_effects),
+                    Err(failure) => {
+                        if let AppendFailure::Log(error) = &failure {
+                            self.disk_flags.note_append_error(error);
+                        }
+                        (Err(failure), ReplicaEffects::default())
                     }
-                    (Err(failure), ReplicaEffects::default())
-                }
-            };
+                };
             let appended = written.map(
                 |CompletedWrite {
                      info,
@@ -127,7 +128,7 @@ impl HostedPartition {
                     AppendInfo { outcome, ..info }
                 },
             );
-            (appended, consequences)
+            (appended, replica_effects)
         })
     }
 }
@@ -205,7 +206,7 @@ impl PartitionState {
         validated: Validated,
         brokers: &dyn BrokerView,
     ) -> Result<(CompletedWrite, ReplicaEffects), AppendFailure> {
-        let terms = self
+        let condition = self
             .replica
             .decide_append(new.acks)
             .map_err(AppendFailure::Rejected)?;
@@ -228,7 +229,7 @@ impl PartitionState {
             };
             let written = CompletedWrite {
                 info: appended,
-                condition: terms,
+                condition,
                 until: last_offset.next(),
             };
             return Ok((written, ReplicaEffects::default()));
@@ -237,7 +238,7 @@ impl PartitionState {
             batch: new.batch,
             validated,
         };
-        self.write(now, batch, terms, brokers)
+        self.write(now, batch, condition, brokers)
     }
 
     /// Writes a validated batch to the log.
@@ -252,7 +253,7 @@ impl PartitionState {
         let log_start = self.replica.offsets().log_start;
         let written = self.log.append_as_leader(&[batch], leader_epoch, now);
         self.append_error = match &written {
-            Err(LogError::Inconsistent(why)) => Some(why.clone()),
+            Err(LogError::Inconsistent(reason)) => Some(reason.clone()),
             _ => None,
         };
         let written = written.map_err(AppendFailure::Log)?;
@@ -265,7 +266,7 @@ impl PartitionState {
                 .end_transaction(header.producer_id, header.producer_epoch),
             false => self.verifications.end(header.producer_id),
         }
-        let consequences =
+        let replica_effects =
             self.replica
                 .on_appended(now.instant, self.log.log_end_offset(), brokers);
         let appended = AppendInfo {
@@ -285,7 +286,7 @@ impl PartitionState {
             condition,
             until,
         };
-        Ok((written, consequences))
+        Ok((written, replica_effects))
     }
 }
 
@@ -310,11 +311,10 @@ mod tests {
 
     const SEGMENT_BYTES: u64 = 1 << 20;
 
-    // RENAME zeros batch_of_zeros
-    fn zeros(codec: Compression, count: usize) -> Batch {
+    fn batch_of_zeros(codec: Compression, count: usize) -> Batch {
         let mut builder = BatchBuilder::new(Offset::ZERO).compression(codec);
         builder.append(Timestamp(0), Some(b"key"), Some(&vec![0; count]), &[]);
-        Batch::first(&builder.build()).expect("whole")
+        Batch::parse_first(&builder.build()).expect("whole")
     }
 
     fn store(batch: &Batch, codec: Option<Codec>) -> Result<Batch, BatchErrorKind> {
@@ -330,7 +330,7 @@ mod tests {
     #[test]
     fn highly_compressible_batch_is_accepted() {
         for from in [Compression::Gzip, Compression::Zstd] {
-            let batch = zeros(from, 20 << 20);
+            let batch = batch_of_zeros(from, 20 << 20);
             let stored = store(&batch, Some((Compression::Lz4, None))).expect("it is small");
             assert_eq!(stored.header().compression(), Ok(Compression::Lz4));
         }
@@ -339,23 +339,19 @@ mod tests {
     #[test]
     fn size_limits_apply_to_recompressed_batch() {
         let plain = Some((Compression::None, None));
-        let small = zeros(Compression::Gzip, 1 << 19);
+        let small = batch_of_zeros(Compression::Gzip, 1 << 19);
         assert!(store(&small, plain).is_ok());
-        let above_segment = zeros(Compression::Gzip, 1 << 20);
+        let above_segment = batch_of_zeros(Compression::Gzip, 1 << 20);
         assert!(store(&above_segment, None).is_ok());
-        let refused = store(&above_segment, plain);
-        assert_eq!(refused, Err(BatchErrorKind::TooLarge));
-        let above_limit = zeros(Compression::Gzip, 5 << 20);
+        let rejected = store(&above_segment, plain);
+        assert_eq!(rejected, Err(BatchErrorKind::TooLarge));
+        let above_limit = batch_of_zeros(Compression::Gzip, 5 << 20);
         assert_eq!(store(&above_limit, plain), Err(BatchErrorKind::TooLarge));
 
-        let sent_plain = zeros(Compression::None, 1 << 20);
-        let refused = store(&sent_plain, None);
-        assert_eq!(refused, Err(BatchErrorKind::TooLarge));
+        let sent_plain = batch_of_zeros(Compression::None, 1 << 20);
+        let rejected = store(&sent_plain, None);
+        assert_eq!(rejected, Err(BatchErrorKind::TooLarge));
         let packed = Some((Compression::Zstd, None));
         assert!(store(&sent_plain, packed).is_ok());
     }
 }
-// RENAME all consequences replica_effects
-// RENAME all terms condition
-// RENAME all why reason
-// RENAME all refused rejected

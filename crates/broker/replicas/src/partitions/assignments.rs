@@ -22,7 +22,7 @@ impl Replicas {
             for (&index, _) in removal.last_state.partitions.iter() {
                 self.stop_hosting(cx, *id, index, removal.cause);
             }
-            self.requested_directories.forget(*id);
+            self.requested_directories.remove_topic(*id);
             if removal.cause == RemovalCause::ByRecord {
                 self.note_strays_removed(cx.now, *id, None);
             }
@@ -65,10 +65,10 @@ impl Replicas {
                 topic: topic.name.clone(),
                 partition: index,
             };
-            let there = self.directories.lock().iter().flatten().any(
+            let has_log = self.directories.lock().iter().flatten().any(
                 |directory| matches!(directory.topic_id_of(&name), Ok(Some(id)) if id == topic.id),
             );
-            if there
+            if has_log
                 && self
                     .host_partition(cx.now, settings.clone(), topic.id, name, registration)
                     .is_ok()
@@ -127,8 +127,9 @@ impl Replicas {
                 .push((hosted.directory, error.to_string()));
         }
         self.log_reports.update(&hosted, after);
-        let (now, own) = (cx.now.instant, self.shared.id);
-        self.elr_ages.update(now, own, (topic_id, index), change);
+        let (now, broker_id) = (cx.now.instant, self.shared.id);
+        self.elr_ages
+            .update(now, broker_id, (topic_id, index), change);
         self.fetcher
             .update_isr((topic_id, index), self.shared.id, after);
         self.update_fetch_position(&hosted, &mut cx.effects);
@@ -143,14 +144,14 @@ impl Replicas {
         index: PartitionIndex,
         removal: RemovalCause,
     ) {
-        self.offline.forget(topic, index);
+        self.offline.remove_replica(topic, index);
         self.log_reports.remove((topic, index));
         self.elr_ages.remove((topic, index));
         let Some(hosted) = self.partitions.remove(topic, index) else {
             return;
         };
-        self.fetcher.forget((topic, index));
-        self.directory_assignments.forget((topic, index));
+        self.fetcher.remove_partition((topic, index));
+        self.directory_assignments.remove_replica((topic, index));
         if removal == RemovalCause::AbsentFromSnapshot {
             tracing::warn!(
                 partition = %hosted.name,
@@ -250,6 +251,3 @@ fn to_assignment(partition: &metadata::PartitionRegistration, must_yield: bool) 
         },
     }
 }
-// RENAME all there has_log
-// RENAME all why error
-// RENAME all own broker_id

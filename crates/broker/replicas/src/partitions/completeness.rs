@@ -83,7 +83,7 @@ impl PartitionState {
             };
         }
         if self.completeness == Completeness::Stale
-            && lacks_offsets(self.log.log_end_offset(), &fetched.batches)
+            && has_compaction_gaps(self.log.log_end_offset(), &fetched.batches)
         {
             self.completeness = Completeness::Differs(Difference::MissedDeletions);
         }
@@ -137,8 +137,8 @@ impl PartitionState {
         &mut self,
         fetched: &FetchedData,
     ) -> Result<Offset, LogError> {
-        let own_start = self.log.log_start_offset();
-        let starts_later = (Offset::ZERO..own_start).contains(&fetched.log_start);
+        let local_start = self.log.log_start_offset();
+        let starts_later = (Offset::ZERO..local_start).contains(&fetched.log_start);
         if self.log.has_lost_files() && starts_later {
             self.completeness = Completeness::Differs(Difference::MissingStart);
         } else if self.log.log_end_offset() >= fetched.high_watermark {
@@ -165,24 +165,23 @@ impl PartitionState {
         if !self.log.was_cleaned() {
             return Ok(fetched.log_start);
         }
-        if fetched.log_start > own_start {
+        if fetched.log_start > local_start {
             self.ignored_log_start = Some(fetched.log_start);
             if ignored.is_none() {
                 tracing::warn!(
                     name: "a leader lacks records", partition = %self.log.partition(),
-                    from = %own_start, below = %fetched.log_start,
+                    from = %local_start, below = %fetched.log_start,
                     "the leader of a compacted partition starts later than this replica: keeping \
                      the records below its start"
                 );
             }
         }
-        Ok(own_start)
+        Ok(local_start)
     }
 }
 
 /// Returns whether compaction has removed any record from batches that were fetched at `from`.
-// RENAME lacks_offsets has_compaction_gaps
-fn lacks_offsets(from: Offset, batches: &[Batch]) -> bool {
+fn has_compaction_gaps(from: Offset, batches: &[Batch]) -> bool {
     let Some(last) = batches.last() else {
         return false;
     };
@@ -191,4 +190,3 @@ fn lacks_offsets(from: Offset, batches: &[Batch]) -> bool {
         .map(|batch| i64::from(batch.header().record_count));
     records.sum::<i64>() < last.header().next_offset() - from
 }
-// RENAME all own_start local_start

@@ -66,8 +66,7 @@ pub(crate) struct FetchedData {
 impl FetchedData {
     /// Returns the batches to append, after checking the fields that no checksum covers. A last
     /// batch that follows a gap is left for the next fetch, in which the leader verifies the gap.
-    // RENAME plausible_batches batches_to_append
-    fn plausible_batches(&self) -> Result<&[Batch], LogError> {
+    fn batches_to_append(&self) -> Result<&[Batch], LogError> {
         let mut headers = self.batches.iter().map(Batch::header);
         if let Some(header) = headers.find(|it| it.leader_epoch > self.fetch_epoch) {
             return Err(LogError::InvalidBatch(format!(
@@ -108,8 +107,7 @@ pub(crate) enum FetchOutcome {
 impl HostedPartition {
     /// Returns whether this is a follower whose records count as replicated only once they are
     /// flushed.
-    // RENAME follows_flushed is_follower_requiring_flush
-    pub(crate) fn follows_flushed(&self) -> bool {
+    pub(crate) fn is_follower_requiring_flush(&self) -> bool {
         let hosted = self.lock();
         let flushed = hosted.replica.settings().durability == Durability::Flushed;
         flushed && hosted.replica.follower().is_some()
@@ -136,14 +134,17 @@ impl HostedPartition {
             return FetchOutcome::Retry;
         }
         let mut needs_copy = false;
-        let (outcome, cut) = self.change(now, effects, |hosted| {
-            let mut consequences = ReplicaEffects::default();
-            let take = || {
-                hosted.apply_fetched_data(now, fetched, last_unclean, brokers, &mut consequences)
+        let (outcome, lost) = self.change(now, effects, |hosted| {
+            let mut replica_effects = ReplicaEffects::default();
+            let apply = || {
+                hosted.apply_fetched_data(now, fetched, last_unclean, brokers, &mut replica_effects)
             };
-            let taken = self.disk_flags.appends.count(take);
+            let action_result = self.disk_flags.appends.track_append(apply);
             needs_copy = hosted.needs_copy();
-            (hosted.build_fetch_outcome(taken, generations), consequences)
+            (
+                hosted.build_fetch_outcome(action_result, generations),
+                replica_effects,
+            )
         });
         if let FetchOutcome::Failed(error) = &outcome {
             self.disk_flags.note_append_error(error);
@@ -151,7 +152,9 @@ impl HostedPartition {
         if needs_copy {
             effects.corrupt_replicas.push(Arc::clone(self));
         }
-        effects.losses.extend(cut.map(|cut| self.loss(now, cut)));
+        effects
+            .losses
+            .extend(lost.map(|lost| self.build_loss(now, lost)));
         outcome
     }
 
@@ -164,24 +167,25 @@ impl HostedPartition {
         generations: &FetchGenerations,
         effects: &mut Effects,
     ) -> FetchOutcome {
-        let (outcome, cut) = self.change(now, effects, |hosted| {
-            let step = hosted.replica.decide_on_fetch_rejection(
+        let (outcome, lost) = self.change(now, effects, |hosted| {
+            let action = hosted.replica.decide_on_fetch_rejection(
                 rejected.fetch_epoch,
                 rejected.fetch_offset,
                 rejected.rejection,
             );
-            let taken = hosted.execute_action(now, step, last_unclean);
+            let action_result = hosted.execute_action(now, action, last_unclean);
             (
-                hosted.build_fetch_outcome(taken, generations),
+                hosted.build_fetch_outcome(action_result, generations),
                 ReplicaEffects::default(),
             )
         });
-        effects.losses.extend(cut.map(|cut| self.loss(now, cut)));
+        effects
+            .losses
+            .extend(lost.map(|lost| self.build_loss(now, lost)));
         outcome
     }
 
-    // RENAME loss build_loss
-    fn loss(&self, now: Now, lost: LostRecords) -> Loss {
+    fn build_loss(&self, now: Now, lost: LostRecords) -> Loss {
         Loss {
             at: now.wall,
             partition: self.name.clone(),
@@ -221,7 +225,7 @@ impl PartitionState {
         let leader = self
             .replica
             .follower()
-            .filter(|follower| !follower.is_parked())
+            .filter(|follower| !follower.is_awaiting_metadata())
             .map(replica_core::Follower::leader)
             // The leader treats the fetch offset as replicated, so required flushes must complete
             // first.
@@ -258,8 +262,8 @@ impl PartitionState {
         result: Result<ActionResult, LogError>,
         generations: &FetchGenerations,
     ) -> (FetchOutcome, Option<LostRecords>) {
-        match result.and_then(|taken| Ok((taken, self.next_fetch(generations)?))) {
-            Ok((ActionResult::Done(cut), next_fetch)) => (FetchOutcome::Next(next_fetch), cut),
+        match result.and_then(|action_result| Ok((action_result, self.next_fetch(generations)?))) {
+            Ok((ActionResult::Done(lost), next_fetch)) => (FetchOutcome::Next(next_fetch), lost),
             Ok((ActionResult::Retry, _)) => (FetchOutcome::Retry, None),
             Err(error) => (FetchOutcome::Failed(error), None),
         }
@@ -271,13 +275,13 @@ impl PartitionState {
         fetched: &FetchedData,
         last_unclean: LeaderEpoch,
         brokers: &dyn BrokerView,
-        consequences: &mut ReplicaEffects,
+        replica_effects: &mut ReplicaEffects,
     ) -> Result<ActionResult, LogError> {
         let first_offset = fetched
             .batches
             .first()
             .map(|batch| batch.header().base_offset);
-        let step = self.replica.decide_on_fetch_response(
+        let action = self.replica.decide_on_fetch_response(
             fetched.fetch_epoch,
             fetched.fetch_offset,
             fetched.diverging,
@@ -285,26 +289,26 @@ impl PartitionState {
             fetched.log_start,
             self.log.epochs()?,
         );
-        match step {
+        match action {
             FollowerAction::Append => {}
             // Either the leader's log starts inside this batch, which it will not send again for
             // that offset, or it has deleted all records of this log. Restart the log, then append.
             FollowerAction::Restart(_) if fetched.diverging.is_none() => {
-                self.execute_action(now, step, last_unclean)?;
+                self.execute_action(now, action, last_unclean)?;
             }
-            _ => return self.execute_action(now, step, last_unclean),
+            _ => return self.execute_action(now, action, last_unclean),
         }
         if !self.may_append(now, fetched)? {
             return Ok(ActionResult::Retry);
         }
         let start_before = self.log.log_start_offset();
         let mut rejection = None;
-        let batches = fetched.plausible_batches()?;
+        let batches = fetched.batches_to_append()?;
         if !batches.is_empty() {
             match self.log.append_as_follower(batches, now) {
                 Ok(_) => {
                     let end = self.log.log_end_offset();
-                    *consequences = self.replica.on_appended(now.instant, end, brokers);
+                    *replica_effects = self.replica.on_appended(now.instant, end, brokers);
                 }
                 // A follower with a full disk can free space only by adopting the leader's log
                 // start offset.
@@ -314,7 +318,7 @@ impl PartitionState {
         }
         self.release_previous_segments(now, fetched, last_unclean)?;
         let log_start = self.compare_with_leader(fetched)?;
-        consequences.high_watermark = self
+        replica_effects.high_watermark = self
             .replica
             .on_leader_watermark(fetched.high_watermark, log_start);
         let log_start = self.replica.offsets().log_start;
@@ -333,14 +337,14 @@ impl PartitionState {
         action: FollowerAction,
         last_unclean: LeaderEpoch,
     ) -> Result<ActionResult, LogError> {
-        let cut;
+        let lost;
         let truncated = match action {
             FollowerAction::Truncate(offset) => {
                 tracing::debug!(
                     name: "a follower is truncated", partition = %self.log.partition(), %offset,
                     "truncating a replica to match its leader"
                 );
-                cut = self.records_lost_by_truncation(offset, last_unclean)?;
+                lost = self.records_lost_by_truncation(offset, last_unclean)?;
                 self.log.truncate_to(offset, now)
             }
             FollowerAction::Restart(offset) => {
@@ -349,11 +353,11 @@ impl PartitionState {
                     "a replica has no records in common with its leader: deleting them and \
                      replicating from this offset"
                 );
-                cut = self.records_lost_by_truncation(offset, last_unclean)?;
+                lost = self.records_lost_by_truncation(offset, last_unclean)?;
                 self.log.truncate_fully_and_start_at(offset, now)
             }
             FollowerAction::Retry => return Ok(ActionResult::Retry),
-            FollowerAction::Ignore | FollowerAction::Park | FollowerAction::Append => {
+            FollowerAction::Ignore | FollowerAction::AwaitMetadata | FollowerAction::Append => {
                 return Ok(ActionResult::Done(None));
             }
         };
@@ -361,7 +365,7 @@ impl PartitionState {
         // former end offset would leave a gap in the log.
         self.replica
             .on_truncated(self.log.log_start_offset(), self.log.log_end_offset());
-        truncated.map(|()| ActionResult::Done(cut))
+        truncated.map(|()| ActionResult::Done(lost))
     }
 
     /// Returns the possibly committed records that truncating at `offset` would remove.
@@ -384,19 +388,14 @@ impl PartitionState {
         if offset >= offsets.log_end || !(is_unclean || offset < offsets.high_watermark) {
             return Ok(None);
         }
-        let cut = offset.max(offsets.log_start)..offsets.log_end;
+        let lost = offset.max(offsets.log_start)..offsets.log_end;
         Ok(Some(LostRecords {
             leader,
             leader_epoch: self.replica.leader_epoch(),
-            extent: self.log.extent(cut.clone())?,
-            offsets: cut,
+            extent: self.log.extent(lost.clone())?,
+            offsets: lost,
             committed_below: offsets.high_watermark,
             is_unclean,
         }))
     }
 }
-// RENAME all cut lost
-// RENAME all consequences replica_effects
-// RENAME all taken action_result
-// RENAME all take apply
-// RENAME all step action

@@ -181,10 +181,10 @@ impl HostedPartition {
         change: impl FnOnce(&mut PartitionState) -> (T, ReplicaEffects),
     ) -> T {
         let (before, existed) = (hosted.visible_state(), hosted.log.exists());
-        let (result, consequences) = change(&mut hosted);
+        let (result, replica_effects) = change(&mut hosted);
         hosted.assert_invariants();
         effects.has_new_log |= !existed && hosted.log.exists();
-        hosted.collect_effects(now, self, before, consequences, effects);
+        hosted.collect_effects(now, self, before, replica_effects, effects);
         let deletions = hosted.log.take_deletions();
         drop(hosted);
         for deleted in deletions {
@@ -209,25 +209,25 @@ impl HostedPartition {
     ) -> Result<(), LogError> {
         self.change(now, effects, |hosted| {
             let before = hosted.replica.leader_epoch();
-            let mut consequences =
+            let mut replica_effects =
                 hosted
                     .replica
                     .apply_assignment(now.instant, assignment, brokers);
             let epoch = hosted.replica.leader_epoch();
-            let leads = matches!(hosted.replica.role(), Role::Leader(_));
+            let is_leader = matches!(hosted.replica.role(), Role::Leader(_));
             if epoch > before {
                 // Another leader may have ended the transactions meanwhile.
                 hosted.verifications.clear();
             }
-            let assigned = if leads && epoch > before {
+            let assigned = if is_leader && epoch > before {
                 hosted.log.assign_epoch(epoch)
             } else {
                 Ok(())
             };
-            if leads && consequences.proposal.is_none() {
-                consequences.proposal = hosted.replica.decide_recovered().proposal;
+            if is_leader && replica_effects.proposal.is_none() {
+                replica_effects.proposal = hosted.replica.decide_recovered().proposal;
             }
-            (assigned, consequences)
+            (assigned, replica_effects)
         })
     }
 
@@ -240,12 +240,12 @@ impl HostedPartition {
     ) {
         self.change(now, effects, |hosted| {
             hosted.log.set_config(settings.log.clone());
-            let consequences =
+            let replica_effects =
                 hosted
                     .replica
                     .apply_settings(now.instant, settings.replica, brokers);
             hosted.settings = settings;
-            ((), consequences)
+            ((), replica_effects)
         });
     }
 
@@ -273,8 +273,8 @@ impl HostedPartition {
     /// Stops notifying `session` of changes.
     pub fn unwatch(&self, session: &Arc<FetchSession>) {
         let mut hosted = self.lock();
-        hosted.watchers.retain(|(known, _)| {
-            known.strong_count() > 0 && known.as_ptr() != Arc::as_ptr(session)
+        hosted.watchers.retain(|(watcher, _)| {
+            watcher.strong_count() > 0 && watcher.as_ptr() != Arc::as_ptr(session)
         });
     }
 }
@@ -283,8 +283,7 @@ impl HostedPartition {
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) struct VisibleState {
     high_watermark: Offset,
-    // RENAME counted_end effective_end
-    counted_end: Offset,
+    effective_end: Offset,
     log_start: Offset,
     last_stable: Offset,
     /// Waiting fetches must complete when the leader or its epoch changes.
@@ -311,7 +310,7 @@ impl PartitionState {
         let offsets = self.replica.offsets();
         VisibleState {
             high_watermark: offsets.high_watermark,
-            counted_end: self.replica.effective_end(),
+            effective_end: self.replica.effective_end(),
             log_start: offsets.log_start,
             last_stable: self.last_stable_offset(),
             leader_epoch: self.replica.leader_epoch(),
@@ -346,22 +345,21 @@ impl PartitionState {
         now: Now,
         this: &Arc<HostedPartition>,
         before: VisibleState,
-        consequences: ReplicaEffects,
+        replica_effects: ReplicaEffects,
         effects: &mut Effects,
     ) {
-        if let Some(proposal) = consequences.proposal {
+        if let Some(proposal) = replica_effects.proposal {
             effects.proposals.push((this.clone(), proposal));
         }
         if self.visible_state() != before {
-            self.mark_watchers(effects);
+            self.notify_watchers(effects);
         }
         self.complete_waits(this, effects);
         // An append starts a flush if none is running. Otherwise it is part of the next flush.
         self.begin_flush_if_due(now, this, effects);
     }
 
-    // RENAME mark_watchers notify_watchers
-    pub(crate) fn mark_watchers(&mut self, effects: &mut Effects) {
+    pub(crate) fn notify_watchers(&mut self, effects: &mut Effects) {
         self.watchers.retain(|(session, key)| {
             let Some(session) = session.upgrade() else {
                 return false;
@@ -376,7 +374,8 @@ impl PartitionState {
     fn complete_waits(&mut self, this: &Arc<HostedPartition>, effects: &mut Effects) {
         let replica = &self.replica;
         self.waits.retain(|wait| {
-            let mut outcome = replica.ack_outcome(wait.condition, wait.until, wait.written_under);
+            let mut outcome =
+                replica.ack_outcome(wait.condition, wait.end_offset, wait.write_epoch);
             // An isolated leader fails waiting producers, so that they look for the new leader. A
             // coordinator keeps waiting, because it must learn of the commit if this broker turns
             // out to still be the leader.
@@ -391,7 +390,7 @@ impl PartitionState {
                         wait.waiter.clone(),
                         this.clone(),
                         outcome,
-                        wait.until,
+                        wait.end_offset,
                     ));
                     false
                 }
@@ -405,15 +404,15 @@ impl PartitionState {
         &mut self,
         condition: AckCondition,
         until: Offset,
-        written_under: LeaderEpoch,
+        write_epoch: LeaderEpoch,
         waiter: impl FnOnce() -> Waiter,
     ) -> AckOutcome {
-        let outcome = self.replica.ack_outcome(condition, until, written_under);
+        let outcome = self.replica.ack_outcome(condition, until, write_epoch);
         if outcome == AckOutcome::Waiting {
             self.waits.push(AckWait {
-                until,
+                end_offset: until,
                 condition,
-                written_under,
+                write_epoch,
                 waiter: waiter(),
             });
         }
@@ -455,7 +454,3 @@ impl PartitionState {
         }
     }
 }
-// RENAME all consequences replica_effects
-// RENAME all leads is_leader
-// RENAME all known watcher
-// RENAME all written_under write_epoch

@@ -44,17 +44,17 @@ impl Replicas {
         name: TopicPartition,
         registration: &PartitionRegistration,
     ) -> Result<Arc<HostedPartition>, HostingError> {
-        let place = self.directory_for(now.wall, topic_id, &name, registration)?;
-        let failed = |error| HostingError::Log(place, error);
+        let index = self.select_directory(now.wall, topic_id, &name, registration)?;
+        let failed = |error| HostingError::Log(index, error);
         let directories = self.directories.lock();
-        let Some(Some(directory)) = directories.get(place) else {
-            let why = format!("the log directory of {name} is closed");
-            return Err(failed(LogError::Inconsistent(why)));
+        let Some(Some(directory)) = directories.get(index) else {
+            let reason = format!("the log directory of {name} is closed");
+            return Err(failed(LogError::Inconsistent(reason)));
         };
         let (mut log, recovery) = directory
             .open_log(&name, Some(topic_id), settings.log.clone(), now)
             .map_err(failed)?;
-        report_recovery(&name, &recovery);
+        log_recovery(&name, &recovery);
         // Unflushed records may be ones that this replica had truncated before a crash, so they
         // must not be exposed as committed. The leader supplies the high watermark again.
         let trusted_end = recovery.flushed_end.unwrap_or(Offset(i64::MAX));
@@ -73,14 +73,13 @@ impl Replicas {
         producers.on_log_start(offsets.log_start);
         producers.on_high_watermark(offsets.high_watermark);
         log_open_transactions(&name, producers);
-        let hosted = HostedPartition::new(topic_id, name, place, serial, replica, log, settings);
+        let hosted = HostedPartition::new(topic_id, name, index, serial, replica, log, settings);
         self.partitions.insert(hosted.clone());
         Ok(hosted)
     }
 
     /// Registers the partitions that have no log yet with their directories in one batch, so that
     /// creating the logs does not need a flush for each.
-    // RENAME local place directory_index
     pub fn register_new_logs(&self, partitions: impl Iterator<Item = (TopicId, PartitionIndex)>) {
         let mut new: BTreeMap<usize, Vec<_>> = BTreeMap::new();
         for (topic_id, index) in partitions {
@@ -90,8 +89,8 @@ impl Replicas {
                 logs.push((hosted.name.clone(), topic_id));
             }
         }
-        for (place, logs) in new {
-            let Some(directory) = self.online_directory(place) else {
+        for (directory_index, logs) in new {
+            let Some(directory) = self.online_directory(directory_index) else {
                 continue;
             };
             if let Err(error) = directory.register_new_logs(&logs) {
@@ -145,8 +144,8 @@ impl Replicas {
             .producer_id_expiration_ms;
         let mut next_removal = None;
         for hosted in self.partitions.all() {
-            let kept = hosted.maintain(cx.now, expiration_ms, &mut cx.effects);
-            match kept {
+            let result = hosted.maintain(cx.now, expiration_ms, &mut cx.effects);
+            match result {
                 Ok(next) => next_removal = [next_removal, next].into_iter().flatten().min(),
                 Err(error) => {
                     if !cx.effects.note_disk_failure(&hosted, &error) {
@@ -157,8 +156,8 @@ impl Replicas {
             }
         }
         for directory in self.directories.lock().iter().flatten() {
-            let kept_ms = self.shared.config.log.stray_retention_ms;
-            match directory.delete_strays(cx.now.wall, kept_ms) {
+            let retention_ms = self.shared.config.log.stray_retention_ms;
+            match directory.delete_strays(cx.now.wall, retention_ms) {
                 Ok(0) => {}
                 Ok(strays) => {
                     tracing::info!(path = %directory.path().display(), strays,
@@ -202,8 +201,7 @@ impl Replicas {
     }
 
     /// Proposes removing lagging followers from ISRs, or adding followers that have caught up.
-    // RENAME review_isrs check_isrs
-    pub fn review_isrs(&self, cx: &mut Context<'_>) {
+    pub fn check_isrs(&self, cx: &mut Context<'_>) {
         let image = self.shared.image.load();
         for hosted in self.partitions.all() {
             if !hosted.has_lagging_followers() {
@@ -279,15 +277,15 @@ impl Replicas {
             .broker_epoch()
             .unwrap_or(types::BrokerEpoch::NONE);
         for hosted in self.partitions.all() {
-            hosted.lock().note_high_watermark();
+            hosted.lock().record_high_watermark();
         }
         locked(&self.directory_handles).fill(None);
-        for (place, directory) in self.directories.lock().iter_mut().enumerate() {
+        for (index, directory) in self.directories.lock().iter_mut().enumerate() {
             let Some(open) = directory.take() else {
                 continue;
             };
             let closed = open.write_high_watermarks().and_then(|()| {
-                if failed.contains(&place) {
+                if failed.contains(&index) {
                     open.write_checkpoints()
                 } else {
                     open.close_clean(epoch).map(drop)
@@ -311,17 +309,17 @@ impl Replicas {
             return partitions;
         }
         // A write error recurs, and is reported, when the log is closed individually.
-        let (written, mut left): (Vec<_>, Vec<_>) = partitions
+        let (written, mut remaining): (Vec<_>, Vec<_>) = partitions
             .into_iter()
             .partition(|hosted| hosted.begin_close(now).is_ok());
         let mut flushed = Vec::new();
-        for (place, directory) in self.directories.lock().iter().enumerate() {
+        for (index, directory) in self.directories.lock().iter().enumerate() {
             match directory.as_ref().map(LogDirectory::flush_volume) {
-                Some(Ok(true)) => flushed.push(place),
+                Some(Ok(true)) => flushed.push(index),
                 Some(Err(error)) => {
                     tracing::error!(%error,
                         "cannot close a log directory: the next start recovers its logs");
-                    failed.push(place);
+                    failed.push(index);
                 }
                 Some(Ok(false)) | None => {}
             }
@@ -329,16 +327,15 @@ impl Replicas {
         for hosted in written {
             match flushed.contains(&hosted.directory) {
                 true => hosted.lock().log.finish_close(),
-                false => left.push(hosted),
+                false => remaining.push(hosted),
             }
         }
-        left.retain(|hosted| !failed.contains(&hosted.directory));
-        left
+        remaining.retain(|hosted| !failed.contains(&hosted.directory));
+        remaining
     }
 }
 
-// RENAME report_recovery log_recovery
-fn report_recovery(name: &TopicPartition, recovery: &Recovery) {
+fn log_recovery(name: &TopicPartition, recovery: &Recovery) {
     if recovery.scanned {
         tracing::debug!(
             name: "a log is recovered", partition = %name,
@@ -364,10 +361,10 @@ fn report_recovery(name: &TopicPartition, recovery: &Recovery) {
              one has them"
         );
     }
-    for damaged in &recovery.corrupt_ranges {
+    for corrupt in &recovery.corrupt_ranges {
         tracing::error!(
-            name: "recovery finds damage", partition = %name, from = %damaged.start,
-            up_to = %damaged.end,
+            name: "recovery finds damage", partition = %name, from = %corrupt.start,
+            up_to = %corrupt.end,
             "records are corrupt on disk: this broker does not return them, and fetches them from \
              another replica"
         );
@@ -381,7 +378,7 @@ impl PartitionState {
             let high_watermark = self.replica.offsets().high_watermark;
             let retained = self.log.enforce_retention(high_watermark, now)?;
             if retained.dropped_segments > 0 {
-                self.replica.on_log_start(self.log.log_start_offset());
+                self.replica.advance_log_start(self.log.log_start_offset());
             }
         }
         Ok(())
@@ -452,7 +449,7 @@ impl HostedPartition {
             ((), hosted.resign(now))
         });
         let mut hosted = self.lock();
-        hosted.mark_watchers(effects);
+        hosted.notify_watchers(effects);
         end(&mut hosted.log)
     }
 }
@@ -460,21 +457,14 @@ impl HostedPartition {
 impl super::PartitionState {
     /// Makes the replica leaderless, and bumps its epochs so that late responses are ignored.
     fn resign(&mut self, now: Now) -> replica_core::ReplicaEffects {
-        let gone = replica_core::Assignment {
+        let leaderless = replica_core::Assignment {
             leader: None,
             leader_epoch: self.replica.leader_epoch().next(),
             partition_epoch: self.replica.partition_epoch().next(),
             ..replica_core::Assignment::default()
         };
-        let nobody = |_| None;
-        self.replica.apply_assignment(now.instant, &gone, &nobody)
+        let no_brokers = |_| None;
+        self.replica
+            .apply_assignment(now.instant, &leaderless, &no_brokers)
     }
 }
-// RENAME all place index
-// RENAME all why reason
-// RENAME all kept result
-// RENAME all kept_ms retention_ms
-// RENAME all left remaining
-// RENAME all damaged corrupt
-// RENAME all gone leaderless
-// RENAME all nobody no_brokers

@@ -45,8 +45,7 @@ impl LeaderIsolation {
 
     /// Removes the followers that have not fetched within `timeout`. Returns whether the last
     /// successful heartbeat is older than `timeout`.
-    // RENAME review check_timeouts
-    fn review(&self, now: Instant, timeout: Duration) -> bool {
+    fn check_timeouts(&self, now: Instant, timeout: Duration) -> bool {
         let mut state = locked(&self.state);
         state.last_fetch.retain(|_, at| now.since(*at) < timeout);
         let is_silent = state
@@ -83,13 +82,13 @@ impl Replicas {
     /// Returns whether this broker is the partition's leader in `image`, but may have been
     /// replaced.
     pub fn is_isolated_leader(&self, image: &Image, partition: &PartitionRegistration) -> bool {
-        let (isolation, own) = (&self.leader_isolation, self.shared.id);
-        if partition.leader != own || !isolation.lacks_controller.load(Ordering::Acquire) {
+        let (isolation, broker_id) = (&self.leader_isolation, self.shared.id);
+        if partition.leader != broker_id || !isolation.lacks_controller.load(Ordering::Acquire) {
             return false;
         }
         let electable = partition.in_sync.iter().chain(&partition.eligible_leaders);
         let mut successors = electable
-            .filter(|id| **id != own && image.is_active(**id))
+            .filter(|id| **id != broker_id && image.is_active(**id))
             .peekable();
         let state = locked(&isolation.state);
         successors.peek().is_some() && successors.all(|id| !state.last_fetch.contains_key(id))
@@ -97,12 +96,11 @@ impl Replicas {
 
     /// Marks the replicas that have lost contact with their peers, and unmarks the others.
     /// Must be called periodically.
-    // RENAME review_contact check_peer_contact
-    pub fn review_contact(&self, cx: &mut Context<'_>) {
+    pub fn check_peer_contact(&self, cx: &mut Context<'_>) {
         self.probe_silent_leaders(cx);
         let (isolation, config) = (&self.leader_isolation, &self.shared.config);
         let timeout = config.session_timeout + config.replica.fetch_wait_max;
-        let lacks_controller = isolation.review(cx.now.instant, timeout);
+        let lacks_controller = isolation.check_timeouts(cx.now.instant, timeout);
         let unreachable = self.leader_probes.unreachable();
         let had_marks = isolation.has_marked_replicas.load(Ordering::Acquire);
         if !lacks_controller && unreachable.is_empty() && !had_marks {
@@ -131,4 +129,3 @@ impl Replicas {
         isolation.log_change(suspended);
     }
 }
-// RENAME all own broker_id

@@ -77,7 +77,6 @@ impl Replicas {
     }
 
     /// Sends the queued proposals, unless a request is in flight or the broker is not registered.
-    // RENAME local answer response
     pub fn send_proposals(&self, cx: &mut Context<'_>) {
         let Some(epoch) = self.shared.controllers.broker_epoch() else {
             return;
@@ -110,12 +109,11 @@ impl Replicas {
         let to = self.shared.controllers.update_request_target();
         let controller = to.node;
         self.calls
-            .send(cx, to, request, move |replicas, cx, answer| {
-                replicas.on_alter_partition_response(cx, controller, answer);
+            .send(cx, to, request, move |replicas, cx, response| {
+                replicas.on_alter_partition_response(cx, controller, response);
             });
     }
 
-    // RENAME local answer outcome
     fn on_alter_partition_response(
         &self,
         cx: &mut Context<'_>,
@@ -123,7 +121,7 @@ impl Replicas {
         result: Result<AlterPartitionResponse, CallError>,
     ) {
         let sent = std::mem::take(&mut locked(&self.proposals.state).sent);
-        let answers = match result {
+        let outcomes = match result {
             Ok(response) if response.error_code == 0 => outcomes_by_partition(response),
             _ => {
                 // The outcome is unknown, so resend the whole batch to the next controller.
@@ -132,19 +130,19 @@ impl Replicas {
             }
         };
         let image = self.shared.image.load();
-        let mut again = false;
+        let mut needs_retry = false;
         for (key, (partition, proposal)) in sent {
-            let answer = answers
+            let outcome = outcomes
                 .get(&key)
                 .cloned()
                 .unwrap_or(ProposalOutcome::Unknown);
-            if answer == ProposalOutcome::Unknown {
-                again = true;
+            if outcome == ProposalOutcome::Unknown {
+                needs_retry = true;
                 let mut state = locked(&self.proposals.state);
                 state.queued.entry(key).or_insert((partition, proposal));
                 continue;
             }
-            if answer == ProposalOutcome::Rejected {
+            if outcome == ProposalOutcome::Rejected {
                 self.shared.counters.failed_isr_updates.increment();
             }
             partition.change(cx.now, &mut cx.effects, |hosted| {
@@ -153,11 +151,11 @@ impl Replicas {
                     (),
                     hosted
                         .replica
-                        .on_proposal_outcome(cx.now.instant, &proposal, answer, &view),
+                        .on_proposal_outcome(cx.now.instant, &proposal, outcome, &view),
                 )
             });
         }
-        if again {
+        if needs_retry {
             self.shared.deadlines.schedule(
                 cx.now.instant + self.shared.controllers.retry_delay(),
                 TimerEvent::Task(Task::Proposals),
@@ -191,14 +189,14 @@ fn to_partition_data(index: PartitionIndex, proposal: &IsrProposal) -> Partition
 }
 
 fn outcomes_by_partition(response: AlterPartitionResponse) -> BTreeMap<Key, ProposalOutcome> {
-    let mut answers = BTreeMap::new();
+    let mut outcomes = BTreeMap::new();
     for topic in response.topics {
         for partition in topic.partitions {
             let key = (topic.topic_id, PartitionIndex(partition.partition_index));
-            answers.insert(key, proposal_outcome(&partition));
+            outcomes.insert(key, proposal_outcome(&partition));
         }
     }
-    answers
+    outcomes
 }
 
 fn proposal_outcome(partition: &response::PartitionData) -> ProposalOutcome {
@@ -221,5 +219,3 @@ fn proposal_outcome(partition: &response::PartitionData) -> ProposalOutcome {
         _ => ProposalOutcome::Unknown,
     }
 }
-// RENAME all answers outcomes
-// RENAME all again needs_retry

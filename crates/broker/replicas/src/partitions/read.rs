@@ -112,9 +112,9 @@ impl HostedPartition {
             if let Some((session, key)) = watch {
                 hosted.watch(session, key);
             }
-            let mut consequences = ReplicaEffects::default();
-            let outcome = hosted.read(now, request, near, brokers, &mut consequences);
-            (outcome, consequences)
+            let mut replica_effects = ReplicaEffects::default();
+            let outcome = hosted.read(now, request, near, brokers, &mut replica_effects);
+            (outcome, replica_effects)
         })
     }
 }
@@ -136,22 +136,22 @@ impl PartitionState {
         request: &ReadRequest,
         near: Option<&dyn ReplicaSelector>,
         brokers: &dyn BrokerView,
-        consequences: &mut ReplicaEffects,
+        replica_effects: &mut ReplicaEffects,
     ) -> Result<ReadOutcome, ReadFailure> {
         self.check_epoch(request.current_leader_epoch)?;
-        let leads = matches!(self.replica.role(), Role::Leader(_));
+        let is_leader = matches!(self.replica.role(), Role::Leader(_));
         let from_follower = matches!(request.reader, Reader::Consumer(c) if c.from_follower);
         // As in Kafka, a consumer that may fetch from followers can also read the committed records
         // of a leaderless replica.
-        if self.retired || (!leads && !from_follower) {
+        if self.retired || (!is_leader && !from_follower) {
             return Err(ReadFailure::NotLeader);
         }
         let offsets = self.replica.offsets();
         if let Some(records) = self.previous_records(request)? {
-            return Ok(self.outcome(records, None, Vec::new()));
+            return Ok(self.build_outcome(records, None, Vec::new()));
         }
         if let Some(diverging) = self.find_diverging_epoch(request)? {
-            return Ok(self.outcome(Records::default(), Some(diverging), Vec::new()));
+            return Ok(self.build_outcome(Records::default(), Some(diverging), Vec::new()));
         }
         let isolation = match request.reader {
             Reader::Follower(_) => Isolation::Replica,
@@ -169,7 +169,7 @@ impl PartitionState {
         if let Some(near) = near
             && let Some(preferred) = self.replica.preferred_read_replica(request.offset, near)
         {
-            let outcome = self.outcome(Records::default(), None, Vec::new());
+            let outcome = self.build_outcome(Records::default(), None, Vec::new());
             return Ok(ReadOutcome {
                 preferred_read_replica: Some(preferred),
                 ..outcome
@@ -180,7 +180,7 @@ impl PartitionState {
         // on other brokers. A follower rejects only consumers that were redirected to it because of
         // their rack.
         let is_redirectable =
-            matches!(request.reader, Reader::Consumer(_)) && (leads || near.is_some());
+            matches!(request.reader, Reader::Consumer(_)) && (is_leader || near.is_some());
         if !readable && is_redirectable && self.replica.may_be_stale() {
             return Err(ReadFailure::NotLeader);
         }
@@ -189,14 +189,14 @@ impl PartitionState {
             false => ReadBatches::default(),
         };
         if let Reader::Follower(fetch) = &request.reader {
-            *consequences = self
+            *replica_effects = self
                 .replica
                 .on_follower_fetch(now.instant, fetch, brokers)
                 .ok_or(ReadFailure::NotLeader)?;
         }
         Ok(ReadOutcome {
             reached_limit: read.reached_limit,
-            ..self.outcome(read.records, None, read.aborted)
+            ..self.build_outcome(read.records, None, read.aborted)
         })
     }
 
@@ -232,8 +232,8 @@ impl PartitionState {
         let reached_limit = !read.reached_end || records.len() >= request.max_bytes as u64;
         let mut aborted = Vec::new();
         if isolation == Isolation::ReadCommitted && !records.is_empty() {
-            let found = self.log.aborted_in(request.offset..read.next_offset);
-            aborted = found.map_err(ReadFailure::Log)?;
+            let lookup = self.log.aborted_in(request.offset..read.next_offset);
+            aborted = lookup.map_err(ReadFailure::Log)?;
         }
         Ok(ReadBatches {
             records,
@@ -242,8 +242,7 @@ impl PartitionState {
         })
     }
 
-    // RENAME outcome build_outcome
-    fn outcome(
+    fn build_outcome(
         &mut self,
         records: Records,
         diverging: Option<DivergingEpoch>,
@@ -287,6 +286,3 @@ impl PartitionState {
         Ok(diverges.then_some(DivergingEpoch { epoch, end_offset }))
     }
 }
-// RENAME all consequences replica_effects
-// RENAME all leads is_leader
-// RENAME all found lookup

@@ -44,8 +44,8 @@ impl PartitionTable {
             .partitions
             .write()
             .unwrap_or_else(PoisonError::into_inner);
-        let of_topic = (key.0, PartitionIndex(0))..=(key.0, PartitionIndex(i32::MAX));
-        if let Some((_, other)) = partitions.range(of_topic).next() {
+        let topic_range = (key.0, PartitionIndex(0))..=(key.0, PartitionIndex(i32::MAX));
+        if let Some((_, other)) = partitions.range(topic_range).next() {
             partition.share_counters(other.counters());
         }
         let before = partitions.insert(key, partition);
@@ -81,4 +81,3 @@ impl PartitionTable {
         partitions.values().cloned().collect()
     }
 }
-// RENAME all of_topic topic_range

@@ -39,7 +39,7 @@ impl Marker {
             coordinator_epoch: self.coordinator_epoch,
         };
         let (id, epoch) = (self.producer_id, self.producer_epoch);
-        Batch::first(&end.to_batch(Offset::ZERO, now.wall, id, epoch))
+        Batch::parse_first(&end.to_batch(Offset::ZERO, now.wall, id, epoch))
     }
 }
 
@@ -135,13 +135,13 @@ impl HostedPartition {
             return false;
         };
         self.change(now, effects, |hosted| {
-            let known = hosted.log.producers();
-            let known = known.ok().and_then(|all| all.get(marker.producer_id));
-            if known.and_then(|it| OpenTransaction::from_producer(&it)) != Some(*transaction) {
+            let producer = hosted.log.producers();
+            let producer = producer.ok().and_then(|all| all.get(marker.producer_id));
+            if producer.and_then(|it| OpenTransaction::from_producer(&it)) != Some(*transaction) {
                 return (false, ReplicaEffects::default());
             }
             match hosted.write_marker(now, &marker, &batch, brokers) {
-                Ok((_, consequences)) => (true, consequences),
+                Ok((_, replica_effects)) => (true, replica_effects),
                 Err(_) => (false, ReplicaEffects::default()),
             }
         })
@@ -186,8 +186,8 @@ impl PartitionState {
             verified.map_err(AppendFailure::Sequence)?;
         }
         if origin == AppendOrigin::Client {
-            let follows = self.verifications.check_sequence(append, producers);
-            follows.map_err(AppendFailure::Sequence)?;
+            let sequence_check = self.verifications.check_sequence(append, producers);
+            sequence_check.map_err(AppendFailure::Sequence)?;
         }
         outcome.map_err(AppendFailure::Sequence)
     }
@@ -199,8 +199,8 @@ impl PartitionState {
         batch: &Batch,
         brokers: &dyn BrokerView,
     ) -> Result<(CompletedWrite, ReplicaEffects), AppendFailure> {
-        let terms = self.replica.decide_append(Acks::AllInSync);
-        let terms = terms.map_err(AppendFailure::Rejected)?;
+        let condition = self.replica.decide_append(Acks::AllInSync);
+        let condition = condition.map_err(AppendFailure::Rejected)?;
         let end = TransactionEnd {
             producer_id: marker.producer_id,
             producer_epoch: marker.producer_epoch,
@@ -211,7 +211,7 @@ impl PartitionState {
         let producers = self.log.producers().map_err(AppendFailure::Log)?;
         let checked = producers.check_marker(&end, EpochPolicy::bump_if(marker.new_epoch));
         checked.map_err(AppendFailure::Sequence)?;
-        self.write(now, LeaderBatch::trusted(batch), terms, brokers)
+        self.write(now, LeaderBatch::trusted(batch), condition, brokers)
     }
 }
 
@@ -257,14 +257,9 @@ mod tests {
             };
             producers.replay(&append, Offset(10 * id));
         }
-        let found: Vec<_> = open_transactions(&producers)
+        let open: Vec<_> = open_transactions(&producers)
             .map(|(producer, first)| (producer.producer_id, first))
             .collect();
-        assert_eq!(found, [(ProducerId(2), Offset(20))]);
+        assert_eq!(open, [(ProducerId(2), Offset(20))]);
     }
 }
-// RENAME all known producer
-// RENAME all consequences replica_effects
-// RENAME all terms condition
-// RENAME all found open
-// RENAME all follows sequence_check

@@ -11,15 +11,14 @@ use crate::runtime::context::Context;
 impl Replicas {
     /// While a listener is closed, withdraws every replica that its partition can do without.
     /// Restores the replicas once the listener is open again.
-    // RENAME review_listeners check_listeners
-    pub fn review_listeners(&self, cx: &mut Context<'_>, is_any_closed: bool) {
+    pub fn check_listeners(&self, cx: &mut Context<'_>, is_any_closed: bool) {
         let replicas = is_any_closed.then(|| self.partitions.all());
         let directories = replicas.iter().flatten().map(|it| it.directory).collect();
         let unreachable = &self.behind_closed_listener;
         let transitions = unreachable.update(cx.now.instant, &directories, Duration::ZERO);
         for hosted in unreachable.affected_replicas(self, &transitions) {
             let problem = (unreachable, LeadershipBlock::ClosedListener);
-            if self.review_withdrawal(&hosted, problem, |_| WriteImpact::Stopped)
+            if self.update_withdrawal(&hosted, problem, |_| WriteImpact::Stopped)
                 == WithdrawalDecision::TransfersLeadership
             {
                 tracing::warn!(

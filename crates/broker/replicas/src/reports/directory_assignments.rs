@@ -109,8 +109,7 @@ impl State {
 impl DirectoryAssignments {
     /// Clears the leadership blocks of a replica that is no longer hosted, in case it is assigned
     /// to this broker again.
-    // RENAME forget remove_replica
-    pub(crate) fn forget(&self, key: Key) {
+    pub(crate) fn remove_replica(&self, key: Key) {
         locked(&self.state).blocked.remove(&key);
     }
 }
@@ -193,7 +192,7 @@ impl Replicas {
             if state.sent.is_empty() {
                 return;
             }
-            by_directory(&state.sent)
+            group_by_directory(&state.sent)
         };
         let request = AssignReplicasToDirsRequest {
             broker_id: self.shared.id.0,
@@ -203,8 +202,8 @@ impl Replicas {
         let to = self.shared.controllers.update_request_target();
         let controller = to.node;
         self.calls
-            .send(cx, to, request, move |replicas, cx, answer| {
-                replicas.on_directories_assigned(cx, controller, answer);
+            .send(cx, to, request, move |replicas, cx, response| {
+                replicas.on_directories_assigned(cx, controller, response);
             });
     }
 
@@ -214,7 +213,7 @@ impl Replicas {
         controller: BrokerId,
         result: Result<AssignReplicasToDirsResponse, CallError>,
     ) {
-        let settled = match result {
+        let completed = match result {
             Ok(response) if response.error_code == ErrorCode::None.code() => {
                 completed_assignments(response)
             }
@@ -224,24 +223,24 @@ impl Replicas {
                 BTreeSet::new()
             }
         };
-        let again = {
+        let needs_retry = {
             let mut state = locked(&self.directory_assignments.state);
             let sent = std::mem::take(&mut state.sent);
-            let unsettled: Vec<_> = sent
+            let incomplete: Vec<_> = sent
                 .into_iter()
-                .filter(|(key, _)| !settled.contains(key))
+                .filter(|(key, _)| !completed.contains(key))
                 .collect();
-            let again = !unsettled.is_empty();
-            for (key, directory) in unsettled {
+            let needs_retry = !incomplete.is_empty();
+            for (key, directory) in incomplete {
                 state.queued.entry(key).or_insert(directory);
             }
-            again
+            needs_retry
         };
-        if again {
-            let due = TimerEvent::Task(Task::DirectoryAssignments);
+        if needs_retry {
+            let event = TimerEvent::Task(Task::DirectoryAssignments);
             self.shared.deadlines.schedule(
                 cx.now.instant + self.shared.controllers.retry_delay(),
-                due,
+                event,
                 cx.out,
             );
         } else {
@@ -250,8 +249,7 @@ impl Replicas {
     }
 }
 
-// RENAME by_directory group_by_directory
-fn by_directory(assignments: &BTreeMap<Key, DirectoryId>) -> Vec<DirectoryData> {
+fn group_by_directory(assignments: &BTreeMap<Key, DirectoryId>) -> Vec<DirectoryData> {
     let mut directories: BTreeMap<DirectoryId, BTreeMap<TopicId, Vec<PartitionData>>> =
         BTreeMap::new();
     for ((topic, index), directory) in assignments {
@@ -276,7 +274,7 @@ fn by_directory(assignments: &BTreeMap<Key, DirectoryId>) -> Vec<DirectoryData> 
 /// Returns the replicas that need no retry, because they were recorded or are no longer assigned to
 /// this broker.
 fn completed_assignments(response: AssignReplicasToDirsResponse) -> BTreeSet<Key> {
-    let mut settled = BTreeSet::new();
+    let mut completed = BTreeSet::new();
     for topic in response
         .directories
         .into_iter()
@@ -293,11 +291,11 @@ fn completed_assignments(response: AssignReplicasToDirsResponse) -> BTreeSet<Key
                 )
             );
             if is_settled {
-                settled.insert((topic.topic_id, PartitionIndex(partition.partition_index)));
+                completed.insert((topic.topic_id, PartitionIndex(partition.partition_index)));
             }
         }
     }
-    settled
+    completed
 }
 
 #[cfg(test)]
@@ -325,12 +323,7 @@ mod tests {
     fn removing_replica_clears_its_leadership_blocks() {
         let assignments = DirectoryAssignments::default();
         locked(&assignments.state).block(KEY, LeadershipBlock::Corrupt);
-        assignments.forget(KEY);
+        assignments.remove_replica(KEY);
         assert_eq!(locked(&assignments.state).blocked_directory(KEY), None);
     }
 }
-// RENAME all answer response
-// RENAME all again needs_retry
-// RENAME all settled completed
-// RENAME all unsettled incomplete
-// RENAME all due event

@@ -26,13 +26,11 @@ pub struct LeaderProbes {
 struct State {
     /// Leaders that have responded to a fetch since the last periodic check.
     responded: BTreeSet<BrokerId>,
-    // RENAME suspects silent_leaders
-    suspects: BTreeMap<BrokerId, Suspect>,
+    silent_leaders: BTreeMap<BrokerId, SilentLeader>,
 }
 
 #[derive(Debug, Default)]
-// RENAME Suspect SilentLeader
-struct Suspect {
+struct SilentLeader {
     /// Set by the first periodic check that finds the probe failed or still in flight.
     is_unreachable: bool,
     is_probe_in_flight: bool,
@@ -43,14 +41,17 @@ impl LeaderProbes {
     /// Returns the brokers that respond to neither fetches nor probes.
     pub fn unreachable(&self) -> Vec<BrokerId> {
         let state = locked(&self.state);
-        let unreachable = state.suspects.iter().filter(|(_, it)| it.is_unreachable);
+        let unreachable = state
+            .silent_leaders
+            .iter()
+            .filter(|(_, it)| it.is_unreachable);
         unreachable.map(|(id, _)| *id).collect()
     }
 
     pub(crate) fn note_fetch_response(&self, leader: BrokerId) {
         let mut state = locked(&self.state);
         state.responded.insert(leader);
-        state.suspects.remove(&leader);
+        state.silent_leaders.remove(&leader);
     }
 }
 
@@ -61,7 +62,7 @@ impl Replicas {
         let leaders = self.fetcher.leaders();
         let mut state = locked(&self.leader_probes.state);
         let responded = std::mem::take(&mut state.responded);
-        let suspects = &mut state.suspects;
+        let suspects = &mut state.silent_leaders;
         for (id, suspect) in suspects.iter_mut() {
             if !std::mem::replace(&mut suspect.is_unreachable, true) {
                 tracing::warn!(
@@ -93,7 +94,10 @@ impl Replicas {
         else {
             return;
         };
-        match locked(&self.leader_probes.state).suspects.get_mut(&leader) {
+        match locked(&self.leader_probes.state)
+            .silent_leaders
+            .get_mut(&leader)
+        {
             Some(suspect)
                 if !suspect.is_probe_in_flight && suspect.next_probe_at <= cx.now.instant =>
             {
@@ -116,8 +120,8 @@ impl Replicas {
     fn on_probe_ended(&self, cx: &mut Context<'_>, leader: BrokerId, error: Option<&CallError>) {
         let mut state = locked(&self.leader_probes.state);
         if error.is_none() {
-            state.suspects.remove(&leader);
-        } else if let Some(suspect) = state.suspects.get_mut(&leader) {
+            state.silent_leaders.remove(&leader);
+        } else if let Some(suspect) = state.silent_leaders.get_mut(&leader) {
             suspect.is_probe_in_flight = false;
         }
         drop(state);

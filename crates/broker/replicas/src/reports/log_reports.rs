@@ -61,7 +61,7 @@ impl LogReports {
         else {
             return self.remove(key);
         };
-        let end = read_end(&mut hosted.lock().log);
+        let end = read_log_end(&mut hosted.lock().log);
         let (last_epoch, end_offset) = match end {
             Ok(end) => end,
             Err(error) => {
@@ -115,8 +115,7 @@ impl State {
 
 /// Returns the epoch of the last record and the log end offset. Both are `NONE` for an incomplete
 /// copy.
-// RENAME read_end read_log_end
-fn read_end(log: &mut PartitionLog) -> Result<(LeaderEpoch, Offset), LogError> {
+fn read_log_end(log: &mut PartitionLog) -> Result<(LeaderEpoch, Offset), LogError> {
     if log.is_incomplete() {
         return Ok((LeaderEpoch::NONE, Offset::NONE));
     }

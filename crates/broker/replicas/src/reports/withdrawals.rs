@@ -167,8 +167,7 @@ impl Replicas {
     /// Withdraws a replica if its directory currently has the problem, the problem affects writes,
     /// and the partition can do without the replica. Ends the withdrawal when the directory has
     /// recovered or the partition has no leader.
-    // RENAME review_withdrawal update_withdrawal
-    pub(crate) fn review_withdrawal(
+    pub(crate) fn update_withdrawal(
         &self,
         hosted: &HostedPartition,
         (directories, reason): (&ImpairedDirectories, LeadershipBlock),
@@ -217,12 +216,12 @@ impl Replicas {
         min_in_sync: usize,
         writes: WriteImpact,
     ) -> bool {
-        let own = self.shared.id;
+        let broker_id = self.shared.id;
         let min_in_sync = min_in_sync.min(registration.replicas.len()).max(1);
-        let others = registration.replicas.iter().filter(|id| **id != own);
+        let others = registration.replicas.iter().filter(|id| **id != broker_id);
         let active = others.filter(|id| image.is_active(**id)).count();
-        let needs_only_successor =
-            registration.leader == own && (active >= min_in_sync || writes == WriteImpact::Stopped);
+        let needs_only_successor = registration.leader == broker_id
+            && (active >= min_in_sync || writes == WriteImpact::Stopped);
         let needed = if needs_only_successor { 1 } else { min_in_sync };
         self.count_successors(image, registration) >= needed
     }
@@ -249,4 +248,3 @@ mod tests {
         assert_eq!(update(36, &[1]), (vec![1], vec![]));
     }
 }
-// RENAME all own broker_id

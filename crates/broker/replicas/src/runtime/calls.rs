@@ -55,8 +55,7 @@ type Continuation<T> =
 
 /// The in-flight calls of one broker component `T`. A leaf lock.
 pub struct Calls<T: ?Sized> {
-    // RENAME numbers ids
-    numbers: CallIds,
+    ids: CallIds,
     shared: Arc<Shared>,
     in_flight: Mutex<BTreeMap<CallId, (Lane, Continuation<T>)>>,
 }
@@ -70,9 +69,9 @@ impl<T: ?Sized> fmt::Debug for Calls<T> {
 }
 
 impl<T: ?Sized> Calls<T> {
-    pub fn new(numbers: CallIds, shared: Arc<Shared>) -> Self {
+    pub fn new(ids: CallIds, shared: Arc<Shared>) -> Self {
         Self {
-            numbers,
+            ids,
             shared,
             in_flight: Mutex::default(),
         }
@@ -89,10 +88,10 @@ impl<T: ?Sized> Calls<T> {
     ) where
         R: Request + fmt::Debug + Send + Sync + 'static,
     {
-        let id = CallId(self.numbers.next());
+        let id = CallId(self.ids.next());
         let level = self.shared.image.load().finalized_level();
         let then: Continuation<T> =
-            Box::new(move |asker, cx, answer| then(asker, cx, decode_response::<R>(answer)));
+            Box::new(move |caller, cx, result| then(caller, cx, decode_response::<R>(result)));
         locked(&self.in_flight).insert(id, (to.lane, then));
         cx.out.push(Output::Call(Call {
             id,
@@ -113,8 +112,7 @@ impl<T: ?Sized> Calls<T> {
 }
 
 /// Describes a call error for log messages.
-// RENAME describe describe_call_error
-pub(crate) fn describe(error: &CallError) -> &'static str {
+pub(crate) fn describe_call_error(error: &CallError) -> &'static str {
     match error {
         CallError::Refused => "connection refused",
         CallError::Disconnected => "the connection ended",
@@ -136,6 +134,3 @@ fn decode_response<R: Request>(
         }
     }
 }
-// RENAME all asker caller
-// RENAME all answer result
-// RENAME all numbers ids

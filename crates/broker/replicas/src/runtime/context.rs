@@ -55,8 +55,7 @@ pub struct Effects {
     /// Replicas with known or suspected corruption.
     pub corrupt_replicas: Vec<Arc<HostedPartition>>,
     /// Whether a previously unreachable leader has responded again.
-    // RENAME leader_is_back leader_became_reachable
-    pub leader_is_back: bool,
+    pub leader_became_reachable: bool,
     /// Whether coordinators have work that was not triggered by a request.
     pub coordinators_have_work: bool,
 }
@@ -70,7 +69,7 @@ impl Effects {
             && self.failed_directories.is_empty()
             && self.losses.is_empty()
             && self.corrupt_replicas.is_empty()
-            && !self.leader_is_back
+            && !self.leader_became_reachable
             && !self.coordinators_have_work
     }
 

@@ -21,8 +21,7 @@ pub struct Voter {
     pub endpoint: Endpoint,
 }
 
-// RENAME is_same is_same_voter
-fn is_same(one: &Voter, other: &Voter) -> bool {
+fn is_same_voter(one: &Voter, other: &Voter) -> bool {
     one.id == other.id || one.endpoint == other.endpoint
 }
 
@@ -116,24 +115,24 @@ impl Controllers {
     /// to the next voter.
     pub fn note_not_active(&self, from: BrokerId, hint: Option<BrokerId>) {
         let mut state = locked(&self.state);
-        let place = state.active % state.voters.len();
-        if state.voters[place].id != from {
+        let index = state.active % state.voters.len();
+        if state.voters[index].id != from {
             return;
         }
         state.failed_attempts += 1;
         let hinted = hint.and_then(|hint| state.voters.iter().position(|voter| voter.id == hint));
         state.active = hinted
-            .filter(|hinted| *hinted != place)
-            .unwrap_or(place + 1)
+            .filter(|hinted| *hinted != index)
+            .unwrap_or(index + 1)
             % state.voters.len();
     }
 
     /// Adds a controller that another controller has reported, or fills in its ID.
     pub fn add_voter(&self, voter: Voter) {
         let mut state = locked(&self.state);
-        let mut known = state.voters.iter_mut();
-        match known.find(|it| is_same(it, &voter)) {
-            Some(known) if known.id < BrokerId(0) => known.id = voter.id,
+        let mut existing = state.voters.iter_mut();
+        match existing.find(|it| is_same_voter(it, &voter)) {
+            Some(existing) if existing.id < BrokerId(0) => existing.id = voter.id,
             Some(_) => {}
             None => state.voters.push(voter),
         }
@@ -144,13 +143,15 @@ impl Controllers {
     pub fn set_voters(&self, mut voters: Vec<Voter>) {
         let mut state = locked(&self.state);
         let active = state.voters[state.active % state.voters.len()].clone();
-        for known in std::iter::once(&active).chain(&self.configured) {
-            if !voters.iter().any(|voter| is_same(voter, known)) {
-                voters.push(known.clone());
+        for existing in std::iter::once(&active).chain(&self.configured) {
+            if !voters.iter().any(|voter| is_same_voter(voter, existing)) {
+                voters.push(existing.clone());
             }
         }
-        let place = voters.iter().position(|voter| is_same(voter, &active));
-        state.active = place.unwrap_or(0);
+        let index = voters
+            .iter()
+            .position(|voter| is_same_voter(voter, &active));
+        state.active = index.unwrap_or(0);
         state.voters = voters;
     }
 
@@ -184,7 +185,7 @@ impl Controllers {
         let Some(active) = voters.iter().find(|voter| voter.id == active) else {
             return;
         };
-        for former in contacted.extract_if(.., |voter| !is_same(voter, active)) {
+        for former in contacted.extract_if(.., |voter| !is_same_voter(voter, active)) {
             out.extend(RESENT_LANES.map(|lane| {
                 Output::Disconnect(Connections {
                     peer: former.id,
@@ -290,5 +291,3 @@ mod tests {
         assert_eq!(controllers.active().0, BrokerId(2));
     }
 }
-// RENAME all place index
-// RENAME all known existing

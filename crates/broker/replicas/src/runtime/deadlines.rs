@@ -153,20 +153,18 @@ struct Entries {
 impl Deadlines {
     /// Schedules `event` for the time `at`, and notifies the driver if that is the earliest
     /// deadline.
-    // RENAME local due event
-    // RENAME local announced requested
-    pub fn schedule(&self, at: Instant, due: TimerEvent, out: &mut Vec<Output>) {
+    pub fn schedule(&self, at: Instant, event: TimerEvent, out: &mut Vec<Output>) {
         let mut entries = locked(&self.entries);
         if entries.by_time.len() >= 2 * entries.len_after_sweep + SWEEP_SLACK {
-            entries.by_time.retain(|_, due| !due.is_obsolete());
+            entries.by_time.retain(|_, event| !event.is_obsolete());
             entries.len_after_sweep = entries.by_time.len();
         }
         let number = entries.next;
         entries.next += 1;
-        entries.by_time.insert((at, number), due);
+        entries.by_time.insert((at, number), event);
         if entries
             .requested_wakeup
-            .is_none_or(|announced| at < announced)
+            .is_none_or(|requested| at < requested)
         {
             entries.requested_wakeup = Some(at);
             out.push(Output::WakeAt(at));

@@ -14,8 +14,7 @@ use crate::runtime::shared::Shared;
 impl Shared {
     /// Adds the quorum leader's endpoint from a fetch response. Does nothing in ZooKeeper mode,
     /// where this node's own controller knows the active one.
-    // RENAME learn_leader add_leader_endpoints
-    pub fn learn_leader(&self, endpoints: &[NodeEndpoint]) {
+    pub fn add_leader_endpoints(&self, endpoints: &[NodeEndpoint]) {
         if self.config.zookeeper.is_some() {
             return;
         }
@@ -33,8 +32,7 @@ impl Shared {
     }
 
     /// Applies the voter set in a control batch, if it has one.
-    // RENAME learn_voters apply_voters_record
-    pub fn learn_voters(&self, batch: &Batch) {
+    pub fn apply_voters_record(&self, batch: &Batch) {
         let listener = self.config.controller_listener_names.first();
         // A control batch is never compressed.
         for record in batch.records(0).into_iter().flatten().flatten() {
@@ -50,9 +48,9 @@ impl Shared {
             };
             let voters = recorded.voters.iter().filter_map(|voter| {
                 let mut endpoints = voter.endpoints.iter();
-                let named =
+                let preferred =
                     endpoints.find(|it| Some(it.name.as_str()) == listener.map(String::as_str));
-                let endpoint = named.or(voter.endpoints.first())?;
+                let endpoint = preferred.or(voter.endpoints.first())?;
                 Some(Voter {
                     id: BrokerId(voter.voter_id),
                     endpoint: Endpoint {
@@ -65,4 +63,3 @@ impl Shared {
         }
     }
 }
-// RENAME all named preferred

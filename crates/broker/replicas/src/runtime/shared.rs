@@ -86,8 +86,7 @@ impl BrokerView for ImageView<'_> {
     fn eligible_epoch(&self, broker: BrokerId) -> Option<BrokerEpoch> {
         self.0
             .broker(broker)
-            .filter(|known| known.is_active())
-            .map(|known| known.epoch)
+            .filter(|registration| registration.is_active())
+            .map(|registration| registration.epoch)
     }
 }
-// RENAME all known registration

@@ -18,18 +18,16 @@ use crate::runtime::shared::Shared;
 
 impl Shared {
     /// Returns a lookup function for the dynamic settings that apply to this broker.
-    // RENAME local this broker_config
-    // RENAME local all cluster_defaults
     pub fn dynamic_settings<'a>(
         &self,
         image: &'a Image,
     ) -> impl Fn(&str) -> Option<&'a str> + use<'a> {
-        let this = image.config(&ConfigResource::broker(self.id));
-        let all = image.config(&ConfigResource::all_brokers());
+        let broker_config = image.config(&ConfigResource::broker(self.id));
+        let cluster_defaults = image.config(&ConfigResource::all_brokers());
         move |key| {
-            let value = this.and_then(|config| config.get(key));
+            let value = broker_config.and_then(|config| config.get(key));
             value
-                .or_else(|| all.and_then(|config| config.get(key)))
+                .or_else(|| cluster_defaults.and_then(|config| config.get(key)))
                 .map(|value| &**value)
         }
     }
@@ -42,9 +40,9 @@ impl Shared {
     /// Passes the connection limits to the driver if this broker's registration or any broker
     /// setting has changed.
     pub fn apply_connection_limits(&self, delta: &Delta, out: &mut Vec<Output>) {
-        let is_of_brokers =
+        let is_broker_resource =
             |resource: &ConfigResource| resource.resource_type == ConfigResourceType::BROKER;
-        if !delta.brokers.contains_key(&self.id) && !delta.configs.keys().any(is_of_brokers) {
+        if !delta.brokers.contains_key(&self.id) && !delta.configs.keys().any(is_broker_resource) {
             return;
         }
         let image = self.image.load();
@@ -63,24 +61,23 @@ impl Shared {
 
     /// Passes the connection rate limits to the driver if this broker's registration or the limits
     /// may have changed.
-    // RENAME local own listener_rates
     pub fn apply_connection_rates(&self, image: &Image, delta: &Delta, out: &mut Vec<Output>) {
         let mut changed = delta.configs.values().flatten();
         let is_changed = changed.any(|key| key.ends_with("max.connection.creation.rate"));
-        let registers = delta.brokers.contains_key(&self.id);
-        if !is_changed && !registers && !delta.security_or_quotas {
+        let registration_changed = delta.brokers.contains_key(&self.id);
+        if !is_changed && !registration_changed && !delta.security_or_quotas {
             return;
         }
         let config = self.live_config(image);
         let limit = |rate: u32| (rate < i32::MAX.unsigned_abs()).then_some(f64::from(rate));
-        let own = config.listener_connection_rates(self.dynamic_settings(image));
-        let own = own.into_iter();
+        let listener_rates = config.listener_connection_rates(self.dynamic_settings(image));
+        let listener_rates = listener_rates.into_iter();
         let addresses = AddressLimits::from_metadata(image.security_and_quotas());
         out.push(Output::LimitConnectionRates(ConnectionRates {
             window_count: config.quotas.clients.count,
             window: config.quotas.clients.span,
             all: limit(config.network.connection_rate_max),
-            by_listener: own
+            by_listener: listener_rates
                 .filter_map(|(name, rate)| Some((name, limit(rate)?)))
                 .collect(),
             by_address: addresses.addresses,
@@ -89,11 +86,14 @@ impl Shared {
     }
 
     /// Returns a topic's effective configuration in `image`.
-    // RENAME local own overrides
     pub(crate) fn topic_config(&self, image: &Image, topic: &str) -> TopicConfig {
-        let own = image.topic_config(topic);
+        let overrides = image.topic_config(topic);
         TopicConfig::resolve(
-            |key| own.and_then(|config| config.get(key)).map(|value| &**value),
+            |key| {
+                overrides
+                    .and_then(|config| config.get(key))
+                    .map(|value| &**value)
+            },
             self.dynamic_settings(image),
             &self.config,
         )
@@ -152,5 +152,3 @@ impl Shared {
 fn milliseconds(value: i64) -> Duration {
     Duration::from_millis(u64::try_from(value).unwrap_or(0))
 }
-// RENAME all is_of_brokers is_broker_resource
-// RENAME all registers registration_changed

@@ -39,7 +39,7 @@ impl<T> WatchedLock<T> {
 
     /// Acquires the lock, waiting indefinitely.
     pub fn lock(&self) -> MutexGuard<'_, T> {
-        self.acquired(locked(&self.mutex))
+        self.on_acquired(locked(&self.mutex))
     }
 
     /// Acquires the lock, or returns `None` after about 20 ms. Further calls during the same stall
@@ -77,14 +77,13 @@ impl<T> WatchedLock<T> {
 
     fn try_lock(&self) -> Option<MutexGuard<'_, T>> {
         match self.mutex.try_lock() {
-            Ok(guard) => Some(self.acquired(guard)),
-            Err(TryLockError::Poisoned(poisoned)) => Some(self.acquired(poisoned.into_inner())),
+            Ok(guard) => Some(self.on_acquired(guard)),
+            Err(TryLockError::Poisoned(poisoned)) => Some(self.on_acquired(poisoned.into_inner())),
             Err(TryLockError::WouldBlock) => None,
         }
     }
 
-    // RENAME acquired on_acquired
-    fn acquired<'a>(&self, guard: MutexGuard<'a, T>) -> MutexGuard<'a, T> {
+    fn on_acquired<'a>(&self, guard: MutexGuard<'a, T>) -> MutexGuard<'a, T> {
         self.failed_retries.store(0, Ordering::Relaxed);
         self.failed_checks.store(0, Ordering::Relaxed);
         guard

@@ -162,29 +162,30 @@ impl FetchSession {
     }
 
     /// Adds or updates a partition, and marks it dirty.
-    // RENAME local asked new_params
-    // RENAME local known existing
     pub fn put(&self, key: SessionKey, params: SessionPartition) {
         let mut state = locked(&self.state);
         state.dirty.insert(key.clone());
-        if let Some(SessionEntry { params: known, .. }) = state.partitions.get_mut(&key) {
-            let last_sent = params.last_sent.or(known.last_sent);
-            *known = SessionPartition {
+        if let Some(SessionEntry {
+            params: existing, ..
+        }) = state.partitions.get_mut(&key)
+        {
+            let last_sent = params.last_sent.or(existing.last_sent);
+            *existing = SessionPartition {
                 last_sent,
-                watched: known.watched,
+                watched: existing.watched,
                 ..params
             };
         } else {
-            let place = state.next_position;
+            let position = state.next_position;
             state.next_position += 1;
-            state.order.insert(place, key.clone());
+            state.order.insert(position, key.clone());
             let watched = state.forgotten.remove(&key).unwrap_or(0);
-            let asked = SessionPartition { watched, ..params };
+            let new_params = SessionPartition { watched, ..params };
             state.partitions.insert(
                 key,
                 SessionEntry {
-                    params: asked,
-                    position: place,
+                    params: new_params,
+                    position,
                 },
             );
         }
@@ -193,14 +194,10 @@ impl FetchSession {
     /// Removes a partition from the session.
     pub fn forget(&self, key: &SessionKey) {
         let mut state = locked(&self.state);
-        if let Some(SessionEntry {
-            position: place,
-            params: asked,
-        }) = state.partitions.remove(key)
-        {
-            state.order.remove(&place);
-            if asked.watched != 0 {
-                state.forgotten.insert(key.clone(), asked.watched);
+        if let Some(SessionEntry { position, params }) = state.partitions.remove(key) {
+            state.order.remove(&position);
+            if params.watched != 0 {
+                state.forgotten.insert(key.clone(), params.watched);
             }
         }
         state.dirty.remove(key);
@@ -228,17 +225,14 @@ impl FetchSession {
         } else {
             dirty
         };
-        let found = keys.into_iter().filter_map(|key| {
-            let SessionEntry {
-                params: asked,
-                position: place,
-            } = state.partitions.get(&key)?;
-            Some((*place, key, asked.clone()))
+        let entries = keys.into_iter().filter_map(|key| {
+            let SessionEntry { params, position } = state.partitions.get(&key)?;
+            Some((*position, key, params.clone()))
         });
-        let mut found: Vec<_> = found.collect();
-        found.sort_unstable_by_key(|(place, ..)| *place);
-        let found = found.into_iter();
-        found.map(|(_, key, asked)| (key, asked)).collect()
+        let mut entries: Vec<_> = entries.collect();
+        entries.sort_unstable_by_key(|(position, ..)| *position);
+        let entries = entries.into_iter();
+        entries.map(|(_, key, params)| (key, params)).collect()
     }
 
     /// Keeps a partition dirty because it has more records, or an error that must be repeated.
@@ -248,8 +242,8 @@ impl FetchSession {
 
     /// Records the serial number of the hosted partition that notifies this session for `key`.
     pub fn watch(&self, key: &SessionKey, serial: u64) {
-        if let Some(known) = locked(&self.state).partitions.get_mut(key) {
-            known.params.watched = serial;
+        if let Some(entry) = locked(&self.state).partitions.get_mut(key) {
+            entry.params.watched = serial;
         }
     }
 
@@ -257,15 +251,15 @@ impl FetchSession {
     /// its records, the partition moves to the end of the read order.
     pub fn note_sent(&self, key: &SessionKey, last_sent: Option<(Offset, Offset)>, served: bool) {
         let state = &mut *locked(&self.state);
-        let Some(known) = state.partitions.get_mut(key) else {
+        let Some(entry) = state.partitions.get_mut(key) else {
             return;
         };
-        known.params.last_sent = last_sent;
+        entry.params.last_sent = last_sent;
         if served {
-            state.order.remove(&known.position);
-            known.position = state.next_position;
+            state.order.remove(&entry.position);
+            entry.position = state.next_position;
             state.next_position += 1;
-            state.order.insert(known.position, key.clone());
+            state.order.insert(entry.position, key.clone());
         }
     }
 
@@ -354,12 +348,8 @@ impl FetchSession {
     pub fn watched(&self) -> Vec<SessionKey> {
         let state = locked(&self.state);
         let followed = state.partitions.iter();
-        let watched = followed.filter(|(_, known)| known.params.watched != 0);
+        let watched = followed.filter(|(_, entry)| entry.params.watched != 0);
         let watched = watched.map(|(key, _)| key);
         watched.chain(state.forgotten.keys()).cloned().collect()
     }
 }
-// RENAME all known entry
-// RENAME all place position
-// RENAME all asked params
-// RENAME all found entries

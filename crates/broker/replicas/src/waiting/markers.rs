@@ -30,9 +30,9 @@ impl MarkerResults {
     /// Creates the results with `error` for every partition.
     #[must_use]
     pub fn rejected(request: WriteTxnMarkersRequest, error: ErrorCode) -> Self {
-        let mut refused = Self::new(request);
-        refused.outcomes.fill(error);
-        refused
+        let mut results = Self::new(request);
+        results.outcomes.fill(error);
+        results
     }
 
     #[must_use]
@@ -73,11 +73,9 @@ impl PartitionResults for MarkerResults {
         self.outcomes.get_mut(slot.partition)
     }
 
-    fn has_failed(place: &ErrorCode) -> bool {
-        !place.is_none()
+    fn has_failed(entry: &ErrorCode) -> bool {
+        !entry.is_none()
     }
 
     fn keep_failure(_: &mut ErrorCode, _: &ErrorCode) {}
 }
-// RENAME all refused results
-// RENAME all place entry

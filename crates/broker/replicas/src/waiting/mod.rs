@@ -24,11 +24,9 @@ pub use pending::{Pending, PendingDelete, PendingProduce, Slot};
 /// An append or record deletion that awaits acknowledgement.
 #[derive(Debug)]
 pub(crate) struct AckWait {
-    // RENAME until end_offset
-    pub(crate) until: Offset,
+    pub(crate) end_offset: Offset,
     pub(crate) condition: AckCondition,
-    // RENAME written_under write_epoch
-    pub(crate) written_under: LeaderEpoch,
+    pub(crate) write_epoch: LeaderEpoch,
     pub(crate) waiter: Waiter,
 }
 

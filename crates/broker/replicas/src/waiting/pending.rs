@@ -30,11 +30,11 @@ pub trait PartitionResults {
 
     fn entry_mut(&mut self, slot: Slot) -> Option<&mut Self::Entry>;
 
-    fn has_failed(place: &Self::Entry) -> bool;
+    fn has_failed(entry: &Self::Entry) -> bool;
 
     /// Merges the handler's provisional result into an earlier failure. Only the partition index is
     /// copied.
-    fn keep_failure(place: &mut Self::Entry, noted: &Self::Entry);
+    fn keep_failure(entry: &mut Self::Entry, provisional: &Self::Entry);
 }
 
 pub type PendingProduce = Pending<ProduceResponse>;
@@ -83,12 +83,12 @@ impl<R: PartitionResults> Pending<R> {
     /// wait; if it did and has already completed with an error, the error is kept.
     pub fn record_result(&self, slot: Slot, result: R::Entry, waits: bool) {
         let mut state = locked(&self.state);
-        let settled = waits && !state.open.contains(&slot);
-        state.put(slot, |place| {
-            if settled && R::has_failed(place) {
-                R::keep_failure(place, &result);
+        let is_complete = waits && !state.open.contains(&slot);
+        state.put(slot, |entry| {
+            if is_complete && R::has_failed(entry) {
+                R::keep_failure(entry, &result);
             } else {
-                *place = result;
+                *entry = result;
             }
         });
     }
@@ -144,9 +144,9 @@ impl PendingProduce {
 
 impl<R: PartitionResults> State<R> {
     fn put(&mut self, slot: Slot, change: impl FnOnce(&mut R::Entry)) {
-        let place = self.response.as_mut().and_then(|it| it.entry_mut(slot));
-        if let Some(place) = place {
-            change(place);
+        let entry = self.response.as_mut().and_then(|it| it.entry_mut(slot));
+        if let Some(entry) = entry {
+            change(entry);
         }
     }
 
@@ -166,12 +166,12 @@ impl PartitionResults for ProduceResponse {
         topic.partition_responses.get_mut(slot.partition)
     }
 
-    fn has_failed(place: &Self::Entry) -> bool {
-        place.error_code != 0
+    fn has_failed(entry: &Self::Entry) -> bool {
+        entry.error_code != 0
     }
 
-    fn keep_failure(place: &mut Self::Entry, noted: &Self::Entry) {
-        place.index = noted.index;
+    fn keep_failure(entry: &mut Self::Entry, provisional: &Self::Entry) {
+        entry.index = provisional.index;
     }
 }
 
@@ -183,12 +183,12 @@ impl PartitionResults for DeleteRecordsResponse {
         topic.partitions.get_mut(slot.partition)
     }
 
-    fn has_failed(place: &Self::Entry) -> bool {
-        place.error_code != 0
+    fn has_failed(entry: &Self::Entry) -> bool {
+        entry.error_code != 0
     }
 
-    fn keep_failure(place: &mut Self::Entry, noted: &Self::Entry) {
-        place.partition_index = noted.partition_index;
+    fn keep_failure(entry: &mut Self::Entry, provisional: &Self::Entry) {
+        entry.partition_index = provisional.partition_index;
     }
 }
 
@@ -228,8 +228,7 @@ mod tests {
         PendingProduce::new(to, &"PLAINTEXT".into(), response)
     }
 
-    // RENAME written written_result
-    fn written() -> PartitionProduceResponse {
+    fn written_result() -> PartitionProduceResponse {
         PartitionProduceResponse {
             index: 3,
             base_offset: 17,
@@ -237,8 +236,7 @@ mod tests {
         }
     }
 
-    // RENAME only single_result
-    fn only(response: Option<ProduceResponse>) -> PartitionProduceResponse {
+    fn single_result(response: Option<ProduceResponse>) -> PartitionProduceResponse {
         let mut response = response.expect("answered");
         response.responses.remove(0).partition_responses.remove(0)
     }
@@ -248,8 +246,8 @@ mod tests {
         let pending = pending();
         pending.open(SLOT);
         assert!(pending.complete(SLOT, |_| {}).is_none(), "still filling");
-        pending.record_result(SLOT, written(), true);
-        assert_eq!(only(pending.finish_handling()), written());
+        pending.record_result(SLOT, written_result(), true);
+        assert_eq!(single_result(pending.finish_handling()), written_result());
     }
 
     #[test]
@@ -257,23 +255,22 @@ mod tests {
         let pending = pending();
         pending.open(SLOT);
         let failed = ErrorCode::NotLeaderOrFollower.code();
-        pending.complete(SLOT, |place| place.error_code = failed);
-        pending.record_result(SLOT, written(), true);
-        let answer = only(pending.finish_handling());
-        assert_eq!((answer.index, answer.error_code), (3, failed));
+        pending.complete(SLOT, |entry| entry.error_code = failed);
+        pending.record_result(SLOT, written_result(), true);
+        let result = single_result(pending.finish_handling());
+        assert_eq!((result.index, result.error_code), (3, failed));
     }
 
     #[test]
     fn completing_last_partition_returns_response() {
         let pending = pending();
         pending.open(SLOT);
-        pending.record_result(SLOT, written(), true);
+        pending.record_result(SLOT, written_result(), true);
         assert!(pending.finish_handling().is_none());
-        assert_eq!(only(pending.complete(SLOT, |_| {})), written());
+        assert_eq!(
+            single_result(pending.complete(SLOT, |_| {})),
+            written_result()
+        );
         assert!(pending.is_completed());
     }
 }
-// RENAME all place entry
-// RENAME all noted provisional
-// RENAME all settled is_complete
-// RENAME all answer result

@@ -5,14 +5,13 @@ use std::time::Duration;
 use super::simulation::{Simulation, partition};
 use crate::*;
 
-// RENAME COUNT TRANSACTION_COUNT
-const COUNT: usize = 7;
+const TRANSACTION_COUNT: usize = 7;
 
 /// Opens several transactions on a log that accepts at most two records per batch.
 fn open_transactions() -> Simulation {
     let mut simulation = Simulation::new();
     simulation.log.batch_records_max = Some(2);
-    for number in 0..COUNT {
+    for number in 0..TRANSACTION_COUNT {
         let id = TransactionalId::from(format!("worker-{number}").as_str());
         let init = InitProducer {
             id: id.clone(),
@@ -41,7 +40,10 @@ fn states(simulation: &Simulation) -> Vec<State> {
 fn transactions_that_time_out_together_are_all_aborted() {
     let mut simulation = open_transactions();
     simulation.advance(Duration::from_secs(10));
-    assert_eq!(states(&simulation), [State::CompleteAbort; COUNT]);
+    assert_eq!(
+        states(&simulation),
+        [State::CompleteAbort; TRANSACTION_COUNT]
+    );
 }
 
 #[test]
@@ -57,8 +59,11 @@ fn transactions_whose_markers_are_acknowledged_together_all_complete() {
         outcomes: vec![(partition("t", 0), MarkerOutcome::Written)],
     };
     let results: Vec<_> = simulation.markers.iter().map(written).collect();
-    simulation.run(|shard, step| shard.markers_written(&results, step));
-    assert_eq!(states(&simulation), [State::CompleteAbort; COUNT]);
+    simulation.run(|shard, step| shard.on_marker_results(&results, step));
+    assert_eq!(
+        states(&simulation),
+        [State::CompleteAbort; TRANSACTION_COUNT]
+    );
 }
 
 #[test]

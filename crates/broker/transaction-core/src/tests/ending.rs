@@ -43,19 +43,19 @@ fn end_txn_without_open_transaction_matches_kafka() {
         Aborted,
         Committed,
     }
-    let raised = |epoch| Ok(producer(1000, epoch));
+    let bumped = |epoch| Ok(producer(1000, epoch));
     for (before, commits, repeats, expected) in [
         (PreviousState::Empty, false, true, Err(ProducerFenced)),
-        (PreviousState::Empty, false, false, raised(2)),
+        (PreviousState::Empty, false, false, bumped(2)),
         (PreviousState::Empty, true, true, Err(ProducerFenced)),
         (PreviousState::Empty, true, false, Err(InvalidState)),
-        (PreviousState::Aborted, false, true, raised(1)),
-        (PreviousState::Aborted, false, false, raised(2)),
+        (PreviousState::Aborted, false, true, bumped(1)),
+        (PreviousState::Aborted, false, false, bumped(2)),
         (PreviousState::Aborted, true, true, Err(InvalidState)),
         (PreviousState::Aborted, true, false, Err(InvalidState)),
         (PreviousState::Committed, false, true, Err(InvalidState)),
-        (PreviousState::Committed, false, false, raised(2)),
-        (PreviousState::Committed, true, true, raised(1)),
+        (PreviousState::Committed, false, false, bumped(2)),
+        (PreviousState::Committed, true, true, bumped(1)),
         (PreviousState::Committed, true, false, Err(InvalidState)),
     ] {
         let mut simulation = Simulation::new();
@@ -69,9 +69,9 @@ fn end_txn_without_open_transaction_matches_kafka() {
                 .expect("ends");
         }
         assert_eq!(simulation.transaction().producer, producer(1000, 1));
-        let asked = producer(1000, if repeats { 0 } else { 1 });
+        let requested = producer(1000, if repeats { 0 } else { 1 });
         let case = format!("{before:?}, commits: {commits}, repeats: {repeats}");
-        assert_eq!(simulation.end(asked, commits), expected, "{case}");
+        assert_eq!(simulation.end(requested, commits), expected, "{case}");
     }
 }
 
@@ -104,19 +104,19 @@ fn requests_wait_briefly_for_previous_transaction_to_complete() {
     let first = simulation.init(None).expect("begins");
     simulation.add(first, 0).expect("added");
     let second = simulation.end(first, true).expect("ends");
-    let waits = simulation.send_add(second, &[partition("t", 3)]);
-    assert_eq!(simulation.response(waits), None);
+    let ticket = simulation.send_add(second, &[partition("t", 3)]);
+    assert_eq!(simulation.response(ticket), None);
     assert_eq!(simulation.end(second, true), Err(ConcurrentTransactions));
     let marker = simulation.markers.pop().expect("sent");
     simulation.report_marker(&marker, MarkerOutcome::Written);
-    assert!(simulation.response(waits).expect("answered").is_ok());
+    assert!(simulation.response(ticket).expect("answered").is_ok());
     assert_eq!(simulation.transaction().state, State::Ongoing);
     simulation.end(second, false).expect("ends");
-    let waits = simulation.send_init(None);
-    assert_eq!(simulation.response(waits), None);
+    let ticket = simulation.send_init(None);
+    assert_eq!(simulation.response(ticket), None);
     simulation.advance(std::time::Duration::from_millis(50));
     assert_eq!(
-        simulation.response(waits),
+        simulation.response(ticket),
         Some(&Err(ConcurrentTransactions))
     );
 }
@@ -130,14 +130,14 @@ fn partitions_added_during_completion_join_next_transaction() {
     simulation.add(first, 0).expect("added");
     let second = simulation.end(first, true).expect("ends");
     let waiting = [1, 2, 3].map(|index| simulation.send_add(second, &[partition("t", index)]));
-    let of_another = simulation.send_add(producer(1000, 7), &[partition("t", 4)]);
+    let other_producer = simulation.send_add(producer(1000, 7), &[partition("t", 4)]);
     let marker = simulation.markers.pop().expect("sent");
     simulation.report_marker(&marker, MarkerOutcome::Written);
     for ticket in waiting {
         assert!(simulation.response(ticket).expect("answered").is_ok());
     }
     assert_eq!(
-        simulation.response(of_another),
+        simulation.response(other_producer),
         Some(&Err(ConcurrentTransactions))
     );
     let added = [1, 2, 3].map(|index| partition("t", index));
@@ -180,7 +180,3 @@ fn verification_reports_partitions_missing_from_transaction() {
     let second = simulation.end(first, false).expect("ends");
     assert_eq!(simulation.verify(second, &[0]), Err(ConcurrentTransactions));
 }
-// RENAME all raised bumped
-// RENAME all asked requested
-// RENAME all of_another other_producer
-// RENAME all waits ticket

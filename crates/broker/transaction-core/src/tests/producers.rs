@@ -83,14 +83,14 @@ fn invalid_transaction_timeout_is_rejected() {
             timeout_ms,
             expected: None,
         };
-        let mut answers =
+        let mut responses =
             simulation
                 .coordinator
                 .execute(simulation.now, &mut simulation.log, |shard, step| {
                     shard.init_producer(coordinator_core::Ticket(1), request, step);
                 });
         assert_eq!(
-            answers.pop().map(|(_, answer)| answer),
+            responses.pop().map(|(_, response)| response),
             Some(Err(InvalidTimeout))
         );
     }
@@ -107,11 +107,8 @@ fn fenced_producer_cannot_abort_successors_transaction() {
         assert_eq!(simulation.init(Some(fenced)), Err(ProducerFenced));
         assert_eq!(simulation.transaction().state, State::Ongoing);
         // The current producer may still abort its own transaction this way.
-        let own = simulation.init(Some(successor));
-        assert_eq!(own, Err(ConcurrentTransactions));
+        let result = simulation.init(Some(successor));
+        assert_eq!(result, Err(ConcurrentTransactions));
         assert_eq!(simulation.transaction().state, State::CompleteAbort);
     }
 }
-// RENAME all answers responses
-// RENAME all answer response
-// RENAME all own result

@@ -39,8 +39,8 @@ pub(super) struct MemoryLog {
 
 impl Log<Transactions> for MemoryLog {
     fn append(&mut self, records: &[TransactionRecord]) -> Result<AppendedBatch, WriteFailure> {
-        if let Some(why) = self.append_error {
-            return Err(why);
+        if let Some(failure) = self.append_error {
+            return Err(failure);
         }
         if self
             .batch_records_max
@@ -95,7 +95,7 @@ impl Simulation {
     pub(super) fn with_version(version: TransactionVersion) -> Self {
         let settings = TransactionSettings::default();
         let mut simulation = Self {
-            coordinator: Coordinator::new(shard(&settings, version, 1000), COMMIT_TIMEOUT),
+            coordinator: Coordinator::new(new_shard(&settings, version, 1000), COMMIT_TIMEOUT),
             version,
             settings,
             log: MemoryLog::default(),
@@ -124,14 +124,14 @@ impl Simulation {
     }
 
     pub(super) fn run(&mut self, act: impl FnOnce(&mut Transactions, &mut Step<'_, Transactions>)) {
-        let answers = self.coordinator.execute(self.now, &mut self.log, act);
-        self.collect_responses(answers);
+        let responses = self.coordinator.execute(self.now, &mut self.log, act);
+        self.collect_responses(responses);
         self.settle();
     }
 
-    fn collect_responses(&mut self, answers: Responses<Transactions>) {
-        for (ticket, answer) in answers {
-            let before = self.responses.insert(ticket, answer);
+    fn collect_responses(&mut self, responses: Responses<Transactions>) {
+        for (ticket, response) in responses {
+            let before = self.responses.insert(ticket, response);
             assert_eq!(before, None, "{ticket:?} got two responses");
         }
     }
@@ -141,16 +141,16 @@ impl Simulation {
         while self.auto_commit && self.committed < self.log.records.len() {
             self.committed = self.log.records.len();
             let end = offset(self.committed);
-            let answers = self
+            let responses = self
                 .coordinator
                 .on_high_watermark(self.now, end, &mut self.log);
-            self.collect_responses(answers);
+            self.collect_responses(responses);
         }
         if self.coordinator.shard().has_markers() {
             let mut sent = Vec::new();
             let take = |shard: &mut Transactions, _: &mut Step<'_, _>| sent = shard.take_markers();
-            let answers = self.coordinator.execute(self.now, &mut self.log, take);
-            self.collect_responses(answers);
+            let responses = self.coordinator.execute(self.now, &mut self.log, take);
+            self.collect_responses(responses);
             self.markers.extend(sent.iter().cloned());
             if self.writes_markers {
                 for marker in &sent {
@@ -168,14 +168,14 @@ impl Simulation {
             producer: marker.producer,
             outcomes: outcomes.collect(),
         };
-        self.run(|shard, step| shard.markers_written(&[result], step));
+        self.run(|shard, step| shard.on_marker_results(&[result], step));
     }
 
     /// Replaces the coordinator with one that has loaded the committed part of the log.
     pub(super) fn fail_over(&mut self) {
         self.log.records.truncate(self.committed);
         self.next_id += 1000;
-        let mut shard = shard(&self.settings, self.version, self.next_id);
+        let mut shard = new_shard(&self.settings, self.version, self.next_id);
         for record in &self.log.records {
             // The last epoch is not stored in the log.
             let mut record = record.clone();
@@ -185,16 +185,16 @@ impl Simulation {
             shard.replay(&record, None);
         }
         let next = Coordinator::new(shard, COMMIT_TIMEOUT);
-        let answers = std::mem::replace(&mut self.coordinator, next).resign(self.now);
-        self.collect_responses(answers);
+        let responses = std::mem::replace(&mut self.coordinator, next).resign(self.now);
+        self.collect_responses(responses);
         self.run(Shard::on_loaded);
     }
 
     pub(super) fn advance(&mut self, time: Duration) {
         self.now.instant = self.now.instant + time;
         self.now.wall.0 += i64::try_from(time.as_millis()).expect("short");
-        let answers = self.coordinator.tick(self.now, &mut self.log);
-        self.collect_responses(answers);
+        let responses = self.coordinator.tick(self.now, &mut self.log);
+        self.collect_responses(responses);
         self.settle();
     }
 
@@ -280,8 +280,7 @@ impl Simulation {
     }
 }
 
-// RENAME shard new_shard
-fn shard(
+fn new_shard(
     settings: &TransactionSettings,
     version: TransactionVersion,
     first_id: i64,
@@ -290,6 +289,3 @@ fn shard(
     shard.set_version(version);
     shard
 }
-// RENAME all answers responses
-// RENAME all answer response
-// RENAME all why failure

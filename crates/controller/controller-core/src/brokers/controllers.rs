@@ -39,8 +39,8 @@ pub fn decide_register_controller(
         endpoints,
         features,
     };
-    let known = cluster.image.controllers().get(&id);
-    if known.is_some_and(|known| **known == registration) {
+    let existing = cluster.image.controllers().get(&id);
+    if existing.is_some_and(|existing| **existing == registration) {
         return Decision::no_change(());
     }
     Decision::atomic(vec![registration.to_record().into()], ())
@@ -83,4 +83,3 @@ pub fn decide_unregister_controller(
     let record = UnregisterControllerRecord { controller_id };
     Ok(Decision::atomic(vec![record.into()], ()))
 }
-// RENAME all known existing

@@ -40,20 +40,20 @@ pub fn decide_assign_replicas_to_directories(
     assignments: &[DirectoryAssignment],
 ) -> Result<Decision<Vec<Result<(), AssignDirectoryError>>>, StaleBrokerEpoch> {
     let registration = check_broker_epoch(cluster.image, broker, broker_epoch)?;
-    let mut answers = Vec::with_capacity(assignments.len());
-    let mut found = BTreeMap::new();
+    let mut results = Vec::with_capacity(assignments.len());
+    let mut valid_assignments = BTreeMap::new();
     for assignment in assignments {
-        let answer = check_replica(cluster, broker, assignment);
-        if answer.is_ok() {
-            found.insert(
+        let result = check_replica(cluster, broker, assignment);
+        if result.is_ok() {
+            valid_assignments.insert(
                 (assignment.topic, assignment.partition),
                 assignment.directory,
             );
         }
-        answers.push(answer);
+        results.push(result);
     }
     let mut records = Vec::new();
-    for ((topic, index), directory) in found {
+    for ((topic, index), directory) in valid_assignments {
         let Some(topic) = cluster.image.topics().by_id(topic) else {
             continue;
         };
@@ -64,7 +64,7 @@ pub fn decide_assign_replicas_to_directories(
         let mut change = PartitionChange::new(cluster, policy, topic.id, index, partition);
         change.directories.insert(broker, directory);
         let before = partition.directory(broker);
-        let is_gone = before.is_some_and(|before| {
+        let old_directory_offline = before.is_some_and(|before| {
             !before.is_reserved() && !registration.has_online_directory(before)
         });
         if !registration.has_online_directory(directory) {
@@ -73,13 +73,13 @@ pub fn decide_assign_replicas_to_directories(
             if directory != metadata::LOST_DIRECTORY {
                 mark_data_lost(&mut change, broker);
             }
-        } else if is_gone && before != Some(directory) {
+        } else if old_directory_offline && before != Some(directory) {
             // The replica's old directory is gone, so this log was recreated from scratch.
             mark_data_lost(&mut change, broker);
         }
         records.extend(change.build().map(Record::from));
     }
-    Ok(Decision::splittable(records, answers))
+    Ok(Decision::splittable(records, results))
 }
 
 fn check_replica(
@@ -116,8 +116,7 @@ fn mark_data_lost(change: &mut PartitionChange<'_>, broker: BrokerId) {
 /// Appends the records for a broker's newly failed log directories. The replicas in them leave the
 /// ISR and also the ELR, because a failed disk may come back without its latest writes. The
 /// directories are then removed from the registration.
-// RENAME fail_directories_into append_directory_failure_records
-pub(super) fn fail_directories_into(
+pub(super) fn append_directory_failure_records(
     cluster: Cluster<'_>,
     broker: &BrokerRegistration,
     offline: &[DirectoryId],
@@ -132,10 +131,10 @@ pub(super) fn fail_directories_into(
         return;
     }
     let is_lost = |partition: &PartitionRegistration| {
-        let concerned = partition.in_sync.contains(&broker.id)
+        let is_affected = partition.in_sync.contains(&broker.id)
             || partition.eligible_leaders.contains(&broker.id)
             || partition.leader == broker.id;
-        concerned
+        is_affected
             && partition
                 .directory(broker.id)
                 .is_some_and(|directory| failed.contains(&&directory))
@@ -166,8 +165,3 @@ pub(super) fn fail_directories_into(
         }));
     }
 }
-// RENAME all answers results
-// RENAME all answer result
-// RENAME all found valid_assignments
-// RENAME all concerned is_affected
-// RENAME all is_gone old_directory_offline

@@ -37,7 +37,7 @@ pub fn decide_fence(cluster: Cluster<'_>, brokers: &[BrokerId]) -> Decision<Fenc
     brokers.sort_unstable();
     brokers.dedup();
     let mut records = Vec::new();
-    fence_into(cluster, &brokers, &mut records);
+    append_fence_records(cluster, &brokers, &mut records);
     let partitions = records.len() - brokers.len();
     Decision::splittable(
         records,
@@ -49,8 +49,11 @@ pub fn decide_fence(cluster: Cluster<'_>, brokers: &[BrokerId]) -> Decision<Fenc
 }
 
 /// Appends the records that fence `brokers`, which must be registered.
-// RENAME fence_into append_fence_records
-pub(crate) fn fence_into(cluster: Cluster<'_>, brokers: &[BrokerId], records: &mut Vec<Record>) {
+pub(crate) fn append_fence_records(
+    cluster: Cluster<'_>,
+    brokers: &[BrokerId],
+    records: &mut Vec<Record>,
+) {
     if brokers.is_empty() {
         return;
     }

@@ -6,8 +6,8 @@ use metadata::records::BrokerRegistrationChangeRecord;
 use metadata::{BrokerRegistration, Record};
 use types::{BrokerEpoch, BrokerId, DirectoryId, Offset};
 
-use super::directories::fail_directories_into;
-use super::fence::{UNFENCE, fence_into};
+use super::directories::append_directory_failure_records;
+use super::fence::{UNFENCE, append_fence_records};
 use super::{StaleBrokerEpoch, check_broker_epoch};
 use crate::decision::Decision;
 use crate::partitions::leadership::{BrokerTransition, leads_any, update_affected_partitions};
@@ -94,7 +94,7 @@ pub fn decide_heartbeat(
     let mut records = Vec::new();
     // A new directory failure gets a separate decision, because it moves leaderships on which the
     // other changes depend. Those changes follow with the next heartbeat.
-    fail_directories_into(cluster, broker, &heartbeat.offline_log_dirs, &mut records);
+    append_directory_failure_records(cluster, broker, &heartbeat.offline_log_dirs, &mut records);
     if !records.is_empty() {
         let outcome = HeartbeatOutcome {
             before,
@@ -107,7 +107,7 @@ pub fn decide_heartbeat(
     match (before, state) {
         (BrokerState::Unfenced, BrokerState::Fenced | BrokerState::ShutdownNow)
         | (BrokerState::ControlledShutdown, BrokerState::ShutdownNow) => {
-            fence_into(cluster, &[broker.id], &mut records);
+            append_fence_records(cluster, &[broker.id], &mut records);
         }
         (_, BrokerState::Unfenced) if before != state => {
             assert!(
@@ -115,7 +115,7 @@ pub fn decide_heartbeat(
                 "broker {} is not ready to be unfenced",
                 broker.id
             );
-            unfence_into(cluster, broker, &mut records)
+            append_unfence_records(cluster, broker, &mut records)
         }
         (_, BrokerState::ControlledShutdown) if before != state => {
             records.push(registration_change(broker, |change| {
@@ -181,10 +181,10 @@ fn next_state(
         BrokerState::ControlledShutdown | BrokerState::ShutdownNow => {
             // Wait until all active brokers have seen the new leaders, or they would keep sending
             // requests to this broker.
-            let seen = liveness
+            let is_propagated = liveness
                 .shutdown_offset
                 .is_some_and(|offset| offset <= liveness.lowest_active_offset);
-            if seen && !leads_any(cluster, broker.id) {
+            if is_propagated && !leads_any(cluster, broker.id) {
                 BrokerState::ShutdownNow
             } else {
                 BrokerState::ControlledShutdown
@@ -194,8 +194,11 @@ fn next_state(
 }
 
 /// Appends the records that unfence the broker and elect it for leaderless partitions.
-// RENAME unfence_into append_unfence_records
-fn unfence_into(cluster: Cluster<'_>, broker: &Arc<BrokerRegistration>, records: &mut Vec<Record>) {
+fn append_unfence_records(
+    cluster: Cluster<'_>,
+    broker: &Arc<BrokerRegistration>,
+    records: &mut Vec<Record>,
+) {
     records.push(registration_change(broker, |change| {
         change.fenced = UNFENCE
     }));
@@ -205,15 +208,13 @@ fn unfence_into(cluster: Cluster<'_>, broker: &Arc<BrokerRegistration>, records:
 /// Builds a `BrokerRegistrationChangeRecord` for the broker.
 pub(super) fn registration_change(
     broker: &BrokerRegistration,
-    set: impl FnOnce(&mut BrokerRegistrationChangeRecord),
+    update: impl FnOnce(&mut BrokerRegistrationChangeRecord),
 ) -> Record {
     let mut change = BrokerRegistrationChangeRecord {
         broker_id: broker.id.0,
         broker_epoch: broker.epoch.0,
         ..BrokerRegistrationChangeRecord::default()
     };
-    set(&mut change);
+    update(&mut change);
     change.into()
 }
-// RENAME all seen is_propagated
-// RENAME all set update

@@ -104,10 +104,11 @@ pub enum RegistrationError {
 pub fn decide_register_broker(
     cluster: Cluster<'_>,
     request: &BrokerRegistrationRequest,
-    terms: RegistrationContext,
+    context: RegistrationContext,
 ) -> Result<Decision<RegistrationOutcome>, RegistrationError> {
     let existing = cluster.image.broker(request.id);
-    let same_run = existing.filter(|existing| existing.incarnation_id == request.incarnation_id);
+    let same_incarnation =
+        existing.filter(|existing| existing.incarnation_id == request.incarnation_id);
     if cluster.settings.cluster_id != request.cluster_id {
         let (expected, given) = (
             cluster.settings.cluster_id.clone(),
@@ -115,8 +116,8 @@ pub fn decide_register_broker(
         );
         return Err(RegistrationError::InconsistentClusterId { expected, given });
     }
-    if let Some(existing) = existing.filter(|_| same_run.is_none())
-        && !may_replace(existing, request, terms.registered)
+    if let Some(existing) = existing.filter(|_| same_incarnation.is_none())
+        && !may_replace(existing, request, context.registered)
     {
         return Err(RegistrationError::DuplicateBrokerRegistration(request.id));
     }
@@ -126,7 +127,7 @@ pub fn decide_register_broker(
     }
     let mut registration = BrokerRegistration {
         id: request.id,
-        epoch: terms.epoch,
+        epoch: context.epoch,
         incarnation_id: request.incarnation_id,
         rack: request.rack.clone(),
         endpoints: request.endpoints.clone(),
@@ -139,30 +140,30 @@ pub fn decide_register_broker(
     };
     let mut records = Vec::new();
     let mut lost_data = false;
-    if let Some(same_run) = same_run {
-        registration.fenced = same_run.fenced;
-        registration.in_controlled_shutdown = same_run.in_controlled_shutdown;
-        registration.cordoned_log_dirs = same_run.cordoned_log_dirs.clone();
-        if !terms.renews_epoch {
-            registration.epoch = same_run.epoch;
+    if let Some(same_incarnation) = same_incarnation {
+        registration.fenced = same_incarnation.fenced;
+        registration.in_controlled_shutdown = same_incarnation.in_controlled_shutdown;
+        registration.cordoned_log_dirs = same_incarnation.cordoned_log_dirs.clone();
+        if !context.renews_epoch {
+            registration.epoch = same_incarnation.epoch;
         }
     } else {
         let before = existing.map(|existing| existing.epoch);
-        let says_otherwise = request
+        let epoch_mismatch = request
             .previous_broker_epoch
             .is_some_and(|previous| Some(previous) != before);
-        let may_have_lost = existing.is_none() || says_otherwise;
-        lost_data = may_have_lost && existing.is_some();
-        let leaves = [request.id];
-        let passage = if may_have_lost {
+        let may_have_lost_data = existing.is_none() || epoch_mismatch;
+        lost_data = may_have_lost_data && existing.is_some();
+        let leaving = [request.id];
+        let transition = if may_have_lost_data {
             BrokerTransition::LostData(request.id)
         } else {
-            BrokerTransition::Offline(&leaves)
+            BrokerTransition::Offline(&leaving)
         };
-        update_affected_partitions(cluster, passage, &mut records);
+        update_affected_partitions(cluster, transition, &mut records);
     }
     records.push(registration.to_record().into());
-    let is_new_incarnation = same_run.is_none();
+    let is_new_incarnation = same_incarnation.is_none();
     let outcome = RegistrationOutcome {
         epoch: registration.epoch,
         is_new_incarnation,
@@ -220,9 +221,3 @@ fn check_directories(
     }
     Ok(())
 }
-// RENAME all terms context
-// RENAME all same_run same_incarnation
-// RENAME all says_otherwise epoch_mismatch
-// RENAME all passage transition
-// RENAME all leaves leaving
-// RENAME all may_have_lost may_have_lost_data

@@ -37,8 +37,7 @@ pub(crate) struct PartitionChange<'a> {
     /// Brokers that may have lost acknowledged records. They leave the ELR and cannot be elected.
     pub(crate) lost_data: Vec<BrokerId>,
     /// A broker that the same decision unfences.
-    // RENAME returning unfencing_broker
-    pub(crate) returning: Option<BrokerId>,
+    pub(crate) unfencing_broker: Option<BrokerId>,
     /// Log directories that brokers have reported for their replicas.
     pub(crate) directories: BTreeMap<BrokerId, DirectoryId>,
     eligible_leaders: Vec<BrokerId>,
@@ -71,7 +70,7 @@ impl<'a> PartitionChange<'a> {
             leader_recovery_state: before.leader_recovery_state,
             excluded_leaders: Vec::new(),
             lost_data: Vec::new(),
-            returning: None,
+            unfencing_broker: None,
             directories: BTreeMap::new(),
             eligible_leaders: before.eligible_leaders.clone(),
         }
@@ -105,12 +104,12 @@ impl<'a> PartitionChange<'a> {
         if self.leader_recovery_state != self.before.leader_recovery_state {
             record.leader_recovery_state = self.leader_recovery_state.number();
         }
-        let nothing = PartitionChangeRecord {
+        let empty_change = PartitionChangeRecord {
             partition_id: self.index.0,
             topic_id: self.topic,
             ..Default::default()
         };
-        if record == nothing {
+        if record == empty_change {
             return None;
         }
         self.assert_invariants(&record);
@@ -120,12 +119,15 @@ impl<'a> PartitionChange<'a> {
     fn assert_invariants(&self, record: &PartitionChangeRecord) {
         let after = self.before.with_change(record);
         let after = after.expect("the change has a directory for each replica");
-        let is_active = |broker| self.cluster.may_host_leader(broker, None, self.returning);
+        let is_active = |broker| {
+            self.cluster
+                .may_host_leader(broker, None, self.unfencing_broker)
+        };
         assert_valid_change(self.before, &after, is_active, &self.lost_data);
     }
 
     fn complete_reassignment(&mut self) {
-        let done = completed_assignment(
+        let completed = completed_assignment(
             &self.replicas,
             &self.adding_replicas,
             &self.removing_replicas,
@@ -134,11 +136,11 @@ impl<'a> PartitionChange<'a> {
         );
         // Do not complete if removing replicas would shrink the ISR below the minimum.
         let min_in_sync = self.policy.min_in_sync_replicas;
-        let suffice = |replicas: &[BrokerId], in_sync: &[BrokerId]| {
+        let is_isr_large_enough = |replicas: &[BrokerId], in_sync: &[BrokerId]| {
             in_sync.len() >= min_in_sync.min(replicas.len()) || in_sync.len() == self.in_sync.len()
         };
-        if let Some((replicas, in_sync)) = done
-            && suffice(&replicas, &in_sync)
+        if let Some((replicas, in_sync)) = completed
+            && is_isr_large_enough(&replicas, &in_sync)
         {
             self.replicas = replicas;
             self.in_sync = in_sync;
@@ -159,9 +161,9 @@ impl<'a> PartitionChange<'a> {
     /// If the feature was disabled while the ISR was empty, nothing has been committed since. The
     /// ELR then remains valid until a leader is elected.
     fn update_eligible_leaders(&mut self) {
-        let counts =
+        let is_elr_valid =
             self.cluster.image.eligible_leader_replicas_enabled() || self.before.in_sync.is_empty();
-        if !counts || self.in_sync.len() >= self.effective_min_in_sync() {
+        if !is_elr_valid || self.in_sync.len() >= self.effective_min_in_sync() {
             self.eligible_leaders.clear();
             return;
         }
@@ -178,18 +180,20 @@ impl<'a> PartitionChange<'a> {
 
     /// Returns the replica's newly reported log directory, or else the recorded one.
     fn directory(&self, replica: BrokerId) -> Option<DirectoryId> {
-        let found = self.directories.get(&replica).copied();
-        found.or_else(|| self.before.directory(replica))
+        let reported = self.directories.get(&replica).copied();
+        reported.or_else(|| self.before.directory(replica))
     }
 
     fn elect(&mut self, record: &mut PartitionChangeRecord) {
         let is_up = |replica| {
-            let barred =
+            let is_excluded =
                 self.excluded_leaders.contains(&replica) || self.lost_data.contains(&replica);
-            !barred
-                && self
-                    .cluster
-                    .may_host_leader(replica, self.directory(replica), self.returning)
+            !is_excluded
+                && self.cluster.may_host_leader(
+                    replica,
+                    self.directory(replica),
+                    self.unfencing_broker,
+                )
         };
         let candidates = Candidates {
             replicas: &self.replicas,
@@ -239,12 +243,12 @@ impl<'a> PartitionChange<'a> {
     /// Records the last leader when the partition becomes leaderless, and clears it after an
     /// election.
     fn set_last_known_leader(&self, record: &mut PartitionChangeRecord) {
-        let known = !self.before.last_known_eligible_leaders.is_empty();
-        if record.leader == BrokerId::NONE.0 && !known && self.before.has_leader() {
+        let has_last_known_leader = !self.before.last_known_eligible_leaders.is_empty();
+        if record.leader == BrokerId::NONE.0 && !has_last_known_leader && self.before.has_leader() {
             if self.cluster.image.eligible_leader_replicas_enabled() {
                 record.last_known_elr = Some(vec![self.before.leader.0]);
             }
-        } else if record.leader >= 0 && known {
+        } else if record.leader >= 0 && has_last_known_leader {
             record.last_known_elr = Some(Vec::new());
         }
     }
@@ -279,10 +283,3 @@ pub(crate) fn new_leader(record: &PartitionChangeRecord) -> Option<BrokerId> {
 pub(crate) fn raw_ids(ids: &[BrokerId]) -> Vec<i32> {
     ids.iter().map(|id| id.0).collect()
 }
-// RENAME all suffice is_isr_large_enough
-// RENAME all counts is_elr_valid
-// RENAME all found reported
-// RENAME all barred is_excluded
-// RENAME all known has_last_known_leader
-// RENAME all nothing empty_change
-// RENAME all done completed

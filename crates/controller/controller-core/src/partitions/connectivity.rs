@@ -58,8 +58,7 @@ impl Connectivity {
     }
 
     /// Returns whether `broker` would be a transaction coordinator that cannot reach some leaders.
-    // RENAME is_unfit_coordinator is_disconnected_coordinator
-    pub(super) fn is_unfit_coordinator(&self, topic: &Topic, broker: BrokerId) -> bool {
+    pub(super) fn is_disconnected_coordinator(&self, topic: &Topic, broker: BrokerId) -> bool {
         topic.name.as_str() == TRANSACTION_STATE && self.broken_links(broker).next().is_some()
     }
 
@@ -82,8 +81,7 @@ pub struct ConnectivityChanges {
     pub transferred: usize,
 }
 
-// RENAME Remedy RepairAction
-enum Remedy {
+enum RepairAction {
     RemoveFollowers(Vec<BrokerId>),
     TransferTo(BrokerId),
     /// Like `TransferTo`, but the old leader stays in the ISR.
@@ -97,47 +95,49 @@ pub fn decide_unreachable_leaders(
     connectivity: &Connectivity,
     follower: BrokerId,
 ) -> Decision<ConnectivityChanges> {
-    let (mut records, mut rerouted) = (Vec::new(), ConnectivityChanges::default());
+    let (mut records, mut changes) = (Vec::new(), ConnectivityChanges::default());
     for topic in cluster.image.topics().iter() {
         for (&index, partition) in topic.partitions.iter() {
             let leader = partition.leader;
             let is_affected = connectivity.is_unreachable(follower, leader)
                 && connectivity.is_alive(leader)
                 && connectivity.candidates(partition).contains(&follower);
-            if !is_affected && !connectivity.is_unfit_coordinator(topic, leader) {
+            if !is_affected && !connectivity.is_disconnected_coordinator(topic, leader) {
                 continue;
             }
             let policy = cluster.topic_policy(topic);
             let min_isr = policy.min_in_sync_replicas.min(partition.replicas.len());
             let mut change = PartitionChange::new(cluster, policy, topic.id, index, partition);
             let remedy = match is_affected {
-                true => choose_remedy(cluster, connectivity, partition, min_isr),
+                true => choose_repair_action(cluster, connectivity, partition, min_isr),
                 false => choose_coordinator(cluster, connectivity, partition),
             };
-            let (wanted, count) = match remedy {
-                Some(Remedy::RemoveFollowers(cut)) => {
-                    change.in_sync.retain(|id| !cut.contains(id));
-                    (leader, &mut rerouted.shrunk)
+            let (target_leader, count) = match remedy {
+                Some(RepairAction::RemoveFollowers(disconnected)) => {
+                    change.in_sync.retain(|id| !disconnected.contains(id));
+                    (leader, &mut changes.shrunk)
                 }
-                Some(Remedy::TransferTo(successor)) => {
+                Some(RepairAction::TransferTo(successor)) => {
                     change.in_sync.retain(|&id| id != leader);
-                    (successor, &mut rerouted.transferred)
+                    (successor, &mut changes.transferred)
                 }
-                Some(Remedy::MoveCoordinatorTo(successor)) => {
-                    (successor, &mut rerouted.transferred)
+                Some(RepairAction::MoveCoordinatorTo(successor)) => {
+                    (successor, &mut changes.transferred)
                 }
                 None => continue,
             };
-            let others = partition.replicas.iter().filter(|&&id| id != wanted);
+            let others = partition.replicas.iter().filter(|&&id| id != target_leader);
             change.excluded_leaders.extend(others);
             let record = change.build();
-            if let Some(record) = record.filter(|it| new_leader(it).unwrap_or(leader) == wanted) {
+            if let Some(record) =
+                record.filter(|it| new_leader(it).unwrap_or(leader) == target_leader)
+            {
                 records.push(record.into());
                 *count += 1;
             }
         }
     }
-    Decision::splittable(records, rerouted)
+    Decision::splittable(records, changes)
 }
 
 /// Returns whether a partition with a leader has fewer than `min.insync.replicas` usable replicas,
@@ -168,25 +168,24 @@ pub fn needs_silent_brokers(
     })
 }
 
-// RENAME choose_remedy choose_repair_action
-fn choose_remedy(
+fn choose_repair_action(
     cluster: Cluster<'_>,
     connectivity: &Connectivity,
     partition: &PartitionRegistration,
     min_isr: usize,
-) -> Option<Remedy> {
+) -> Option<RepairAction> {
     let leader = partition.leader;
     let candidates = connectivity.candidates(partition);
-    let is_cut_member =
+    let is_disconnected =
         |id: &BrokerId| candidates.contains(id) && connectivity.is_unreachable(*id, leader);
-    let cut: Vec<BrokerId> = partition
+    let disconnected: Vec<BrokerId> = partition
         .replicas
         .iter()
         .copied()
-        .filter(is_cut_member)
+        .filter(is_disconnected)
         .collect();
     // Reports of one failure arrive at different times. Wait, so that they are handled together.
-    if cut
+    if disconnected
         .iter()
         .any(|&id| connectivity.suspicion(id, leader) == Some(Suspicion::Recent))
     {
@@ -201,7 +200,7 @@ fn choose_remedy(
     };
     let reaches_leader = |id| !connectivity.is_unreachable(id, leader);
     if are_enough(&partition.in_sync, &reaches_leader) {
-        return Some(Remedy::RemoveFollowers(cut));
+        return Some(RepairAction::RemoveFollowers(disconnected));
     }
     // Replicas outside the ISR can catch up with this leader just as well as with a new one.
     if are_enough(&partition.replicas, &reaches_leader) {
@@ -215,7 +214,10 @@ fn choose_remedy(
         cluster.may_host_leader(successor, partition.directory(successor), None)
             && are_enough(&partition.replicas, &is_linked)
     };
-    cut.into_iter().find(can_take_over).map(Remedy::TransferTo)
+    disconnected
+        .into_iter()
+        .find(can_take_over)
+        .map(RepairAction::TransferTo)
 }
 
 /// Chooses a new transaction coordinator if the current one has a confirmed broken link. The
@@ -224,7 +226,7 @@ fn choose_coordinator(
     cluster: Cluster<'_>,
     connectivity: &Connectivity,
     partition: &PartitionRegistration,
-) -> Option<Remedy> {
+) -> Option<RepairAction> {
     let mut broken = connectivity.broken_links(partition.leader);
     if !broken.any(|suspicion| suspicion == Suspicion::Confirmed) {
         return None;
@@ -236,9 +238,5 @@ fn choose_coordinator(
             && cluster.may_host_leader(id, partition.directory(id), None)
     };
     let successor = partition.replicas.iter().copied().find(can_coordinate);
-    successor.map(Remedy::MoveCoordinatorTo)
+    successor.map(RepairAction::MoveCoordinatorTo)
 }
-// RENAME all rerouted changes
-// RENAME all wanted target_leader
-// RENAME all cut disconnected
-// RENAME all is_cut_member is_disconnected

@@ -60,19 +60,19 @@ pub fn decide_elect_leaders(
     partitions: &PartitionsToElect,
 ) -> Decision<BTreeMap<ElectionTarget, Result<(), ElectLeaderError>>> {
     let mut records = Vec::new();
-    let mut answers = BTreeMap::new();
+    let mut results = BTreeMap::new();
     match partitions {
         PartitionsToElect::All => {
             for topic in cluster.image.topics().iter() {
                 for (&index, partition) in topic.partitions.iter() {
-                    let answer = elect(cluster, election, topic, index, partition, &mut records);
-                    if answer != Err(ElectLeaderError::NotNeeded) {
-                        answers.insert(
+                    let result = elect(cluster, election, topic, index, partition, &mut records);
+                    if result != Err(ElectLeaderError::NotNeeded) {
+                        results.insert(
                             ElectionTarget {
                                 topic: topic.name.to_string(),
                                 partition: index,
                             },
-                            answer,
+                            result,
                         );
                     }
                 }
@@ -81,14 +81,14 @@ pub fn decide_elect_leaders(
         PartitionsToElect::Listed(targets) => {
             for target in targets {
                 // Skip duplicate partitions.
-                if !answers.contains_key(target) {
-                    let answer = elect_target(cluster, election, target, &mut records);
-                    answers.insert(target.clone(), answer);
+                if !results.contains_key(target) {
+                    let result = elect_target(cluster, election, target, &mut records);
+                    results.insert(target.clone(), result);
                 }
             }
         }
     }
-    Decision::splittable(records, answers)
+    Decision::splittable(records, results)
 }
 
 fn elect_target(
@@ -150,5 +150,3 @@ fn elect(
         }
     }
 }
-// RENAME all answers results
-// RENAME all answer result

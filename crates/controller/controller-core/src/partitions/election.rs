@@ -82,15 +82,15 @@ impl Candidates<'_> {
     }
 
     fn may_lead(&self, replica: BrokerId) -> bool {
-        let holds_everything = self.in_sync.contains(&replica)
+        let has_committed_records = self.in_sync.contains(&replica)
             || (self.in_sync.is_empty() && self.eligible_leaders.contains(&replica));
-        holds_everything && (self.is_up)(replica)
+        has_committed_records && (self.is_up)(replica)
     }
 
     fn last_known_leader(&self) -> Option<BrokerId> {
-        let nobody_else = self.in_sync.is_empty() && self.eligible_leaders.is_empty();
+        let isr_and_elr_empty = self.in_sync.is_empty() && self.eligible_leaders.is_empty();
         match self.last_known_eligible_leaders {
-            [last] if nobody_else && (self.is_up)(*last) => {
+            [last] if isr_and_elr_empty && (self.is_up)(*last) => {
                 // The last leader may have been removed by a reassignment.
                 self.replicas.contains(last).then_some(*last)
             }
@@ -98,5 +98,3 @@ impl Candidates<'_> {
         }
     }
 }
-// RENAME all holds_everything has_committed_records
-// RENAME all nobody_else isr_and_elr_empty

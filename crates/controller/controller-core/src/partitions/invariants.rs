@@ -8,7 +8,7 @@ use types::BrokerId;
 
 /// Panics if a new partition is inconsistent.
 pub(crate) fn assert_consistent(partition: &PartitionRegistration) {
-    if let Some(rule) = broken_state_rule(partition) {
+    if let Some(rule) = violated_state_invariant(partition) {
         panic!("a new partition breaks the rule that {rule}: {partition:?}");
     }
 }
@@ -23,24 +23,25 @@ pub(super) fn assert_valid_change(
     is_active: impl Fn(BrokerId) -> bool,
     lost_data: &[BrokerId],
 ) {
-    if broken_state_rule(before).is_some() {
+    if violated_state_invariant(before).is_some() {
         return;
     }
-    let broken = broken_state_rule(after);
-    if let Some(rule) = broken.or_else(|| broken_change_rule(before, after, is_active, lost_data)) {
+    let broken = violated_state_invariant(after);
+    if let Some(rule) =
+        broken.or_else(|| violated_change_invariant(before, after, is_active, lost_data))
+    {
         panic!("a partition change breaks the rule that {rule}: {before:?} -> {after:?}");
     }
 }
 
-// RENAME broken_state_rule violated_state_invariant
-fn broken_state_rule(partition: &PartitionRegistration) -> Option<&'static str> {
+fn violated_state_invariant(partition: &PartitionRegistration) -> Option<&'static str> {
     let (isr, elr) = (&partition.in_sync, &partition.eligible_leaders);
     let are_distinct_replicas = |ids: &[BrokerId]| {
         let mut ids_by_index = ids.iter().enumerate();
         ids_by_index
             .all(|(index, id)| partition.replicas.contains(id) && !ids[..index].contains(id))
     };
-    first_broken([
+    first_violation([
         (
             !partition.replicas.is_empty() && are_distinct_replicas(&partition.replicas),
             "there are replicas, each listed once",
@@ -73,8 +74,7 @@ fn broken_state_rule(partition: &PartitionRegistration) -> Option<&'static str> 
     ])
 }
 
-// RENAME broken_change_rule violated_change_invariant
-fn broken_change_rule(
+fn violated_change_invariant(
     before: &PartitionRegistration,
     after: &PartitionRegistration,
     is_active: impl Fn(BrokerId) -> bool,
@@ -88,7 +88,7 @@ fn broken_change_rule(
         .in_sync
         .iter()
         .filter(|id| !before.in_sync.contains(id));
-    first_broken([
+    first_violation([
         (
             after.partition_epoch > before.partition_epoch,
             "the partition epoch grows",
@@ -130,8 +130,7 @@ fn broken_change_rule(
     ])
 }
 
-// RENAME first_broken first_violation
-fn first_broken<const N: usize>(rules: [(bool, &'static str); N]) -> Option<&'static str> {
+fn first_violation<const N: usize>(rules: [(bool, &'static str); N]) -> Option<&'static str> {
     let broken = rules.into_iter().find(|(holds, _)| !holds);
     broken.map(|(_, rule)| rule)
 }

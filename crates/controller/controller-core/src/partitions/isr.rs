@@ -94,7 +94,7 @@ impl fmt::Display for AlterPartitionError {
                 f.write_str("The ISR includes ineligible replicas:")?;
                 replicas
                     .iter()
-                    .try_for_each(|(replica, why)| write!(f, " {replica} ({why})"))
+                    .try_for_each(|(replica, reason)| write!(f, " {replica} ({reason})"))
             }
             Self::NewLeaderElected { leader } => {
                 write!(
@@ -118,17 +118,17 @@ pub fn decide_alter_partitions(
 ) -> Result<Decision<Vec<Result<PartitionRegistration, AlterPartitionError>>>, StaleBrokerEpoch> {
     check_broker_epoch(cluster.image, broker, broker_epoch)?;
     let mut records = Vec::new();
-    let mut answers = Vec::with_capacity(proposals.len());
+    let mut results = Vec::with_capacity(proposals.len());
     // A later proposal for the same partition is validated against the result of the earlier one.
     let mut changed = BTreeMap::<(TopicId, PartitionIndex), PartitionRegistration>::new();
     for proposal in proposals {
         let key = (proposal.topic, proposal.partition);
-        let answer = decide_one(cluster, broker, proposal, changed.get(&key), &mut records);
-        if let Ok(AppliedProposal::SameLeader(after) | AppliedProposal::NewLeader(after)) = &answer
+        let result = decide_proposal(cluster, broker, proposal, changed.get(&key), &mut records);
+        if let Ok(AppliedProposal::SameLeader(after) | AppliedProposal::NewLeader(after)) = &result
         {
             changed.insert(key, after.clone());
         }
-        answers.push(match answer {
+        results.push(match result {
             Ok(AppliedProposal::SameLeader(after)) => Ok(after),
             Ok(AppliedProposal::NewLeader(after)) => Err(AlterPartitionError::NewLeaderElected {
                 leader: after.leader,
@@ -136,7 +136,7 @@ pub fn decide_alter_partitions(
             Err(error) => Err(error),
         });
     }
-    Ok(Decision::splittable(records, answers))
+    Ok(Decision::splittable(records, results))
 }
 
 enum AppliedProposal {
@@ -146,8 +146,7 @@ enum AppliedProposal {
     NewLeader(PartitionRegistration),
 }
 
-// RENAME decide_one decide_proposal
-fn decide_one(
+fn decide_proposal(
     cluster: Cluster<'_>,
     broker: BrokerId,
     proposal: &IsrProposal,
@@ -168,9 +167,9 @@ fn decide_one(
     let Some(record) = change.build() else {
         return Ok(AppliedProposal::SameLeader(partition.clone()));
     };
-    let after = partition.with_change(&record).unwrap_or_else(|problem| {
-        panic!("a change that was just decided does not apply: {problem:?}")
-    });
+    let after = partition
+        .with_change(&record)
+        .unwrap_or_else(|error| panic!("a change that was just decided does not apply: {error:?}"));
     let moved = new_leader(&record).is_some_and(|leader| leader != broker);
     records.push(record.into());
     Ok(if moved {
@@ -215,17 +214,17 @@ fn check_members(
     partition: &PartitionRegistration,
 ) -> Result<(), AlterPartitionError> {
     let members = &proposal.in_sync;
-    let known = |place: usize, member: BrokerId| {
-        let twice = members
+    let is_valid = |index: usize, member: BrokerId| {
+        let is_duplicate = members
             .iter()
-            .take(place)
+            .take(index)
             .any(|&(earlier, _)| earlier == member);
-        partition.replicas.contains(&member) && !twice
+        partition.replicas.contains(&member) && !is_duplicate
     };
     if !members
         .iter()
         .enumerate()
-        .all(|(place, &(member, _))| known(place, member))
+        .all(|(index, &(member, _))| is_valid(index, member))
     {
         return Err(AlterPartitionError::InvalidIsrMembers);
     }
@@ -268,10 +267,3 @@ fn ineligibility_reason(
         Some(_) => None,
     }
 }
-// RENAME all answers results
-// RENAME all answer result
-// RENAME all why reason
-// RENAME all place index
-// RENAME all known is_valid
-// RENAME all twice is_duplicate
-// RENAME all problem error

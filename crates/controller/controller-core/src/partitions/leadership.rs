@@ -41,16 +41,16 @@ pub(crate) fn update_affected_partitions(
     records: &mut Vec<Record>,
 ) {
     for topic in cluster.image.topics().iter() {
-        let mut concerned = topic
+        let mut affected = topic
             .partitions
             .iter()
             .filter(|(_, partition)| transition.affects(partition))
             .peekable();
-        if concerned.peek().is_none() {
+        if affected.peek().is_none() {
             continue;
         }
         let policy = cluster.topic_policy(topic);
-        for (&index, partition) in concerned {
+        for (&index, partition) in affected {
             let mut change = PartitionChange::new(cluster, policy, topic.id, index, partition);
             match transition {
                 BrokerTransition::Offline(brokers) => {
@@ -61,7 +61,7 @@ pub(crate) fn update_affected_partitions(
                     change.in_sync.retain(|&member| member != broker);
                     change.lost_data = vec![broker];
                 }
-                BrokerTransition::Unfenced(broker) => change.returning = Some(broker),
+                BrokerTransition::Unfenced(broker) => change.unfencing_broker = Some(broker),
             }
             records.extend(change.build().map(Record::from));
         }
@@ -77,4 +77,3 @@ pub(crate) fn leads_any(cluster: Cluster<'_>, broker: BrokerId) -> bool {
         .flat_map(|topic| topic.partitions.values());
     partitions.any(|partition| partition.leader == broker)
 }
-// RENAME all concerned affected

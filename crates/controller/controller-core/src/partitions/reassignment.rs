@@ -58,22 +58,22 @@ pub fn decide_alter_reassignments(
     factor_may_change: bool,
 ) -> Decision<ReassignResults> {
     let mut records = Vec::new();
-    let mut answers = Vec::with_capacity(targets.len());
+    let mut results = Vec::with_capacity(targets.len());
     let mut seen = BTreeMap::new();
-    for (place, target) in targets.iter().enumerate() {
+    for (position, target) in targets.iter().enumerate() {
         // If a partition is listed more than once, the last target wins.
-        seen.insert((target.topic.as_str(), target.partition), place);
+        seen.insert((target.topic.as_str(), target.partition), position);
     }
-    for (place, target) in targets.iter().enumerate() {
-        let last = seen.get(&(target.topic.as_str(), target.partition)) == Some(&place);
+    for (position, target) in targets.iter().enumerate() {
+        let last = seen.get(&(target.topic.as_str(), target.partition)) == Some(&position);
         let decided = reassign(cluster, target, factor_may_change);
-        answers.push(decided.map(|record| {
+        results.push(decided.map(|record| {
             if last {
                 records.extend(record);
             }
         }));
     }
-    Decision::atomic(records, answers)
+    Decision::atomic(records, results)
 }
 
 fn reassign(
@@ -158,15 +158,15 @@ fn cancel_reassignment(
         return Err(ReassignError::NoReassignmentInProgress);
     }
     let policy = cluster.topic_policy(topic);
-    let kept = |ids: &[BrokerId]| -> Vec<BrokerId> {
+    let without_adding = |ids: &[BrokerId]| -> Vec<BrokerId> {
         ids.iter()
             .copied()
             .filter(|replica| !partition.adding_replicas.contains(replica))
             .collect()
     };
     let mut change = PartitionChange::new(cluster, policy, topic.id, index, partition);
-    change.replicas = kept(&partition.replicas);
-    change.in_sync = kept(&partition.in_sync);
+    change.replicas = without_adding(&partition.replicas);
+    change.in_sync = without_adding(&partition.in_sync);
     change.adding_replicas.clear();
     change.removing_replicas.clear();
     if change.replicas.is_empty() {
@@ -174,12 +174,13 @@ fn cancel_reassignment(
         return Err(ReassignError::InvalidAssignment(error));
     }
     // With the feature disabled, the ELR is valid only while the ISR is empty.
-    let eligible_count =
+    let is_elr_valid =
         cluster.image.eligible_leader_replicas_enabled() || partition.in_sync.is_empty();
-    let no_eligible_kept = !eligible_count || kept(&partition.eligible_leaders).is_empty();
-    let nobody_kept_is_safe = change.in_sync.is_empty() && no_eligible_kept;
-    let somebody_was = !partition.in_sync.is_empty() || !partition.eligible_leaders.is_empty();
-    if nobody_kept_is_safe && somebody_was {
+    let no_eligible_kept = !is_elr_valid || without_adding(&partition.eligible_leaders).is_empty();
+    let keeps_no_complete_replica = change.in_sync.is_empty() && no_eligible_kept;
+    let had_complete_replica =
+        !partition.in_sync.is_empty() || !partition.eligible_leaders.is_empty();
+    if keeps_no_complete_replica && had_complete_replica {
         if !policy.unclean_leader_election {
             return Err(ReassignError::WouldBeUnclean(topic.name.to_string(), index));
         }
@@ -269,9 +270,3 @@ pub fn list_reassignments(
             .collect(),
     }
 }
-// RENAME all answers results
-// RENAME all place position
-// RENAME all eligible_count is_elr_valid
-// RENAME all nobody_kept_is_safe keeps_no_complete_replica
-// RENAME all somebody_was had_complete_replica
-// RENAME all kept without_adding

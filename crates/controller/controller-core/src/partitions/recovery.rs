@@ -163,7 +163,13 @@ pub fn decide_recoveries(
         records.push(election.into());
         elected += 1;
     }
-    Decision::splittable(records, SweepOutcome { elected, more })
+    Decision::splittable(
+        records,
+        SweepOutcome {
+            elected,
+            has_more: more,
+        },
+    )
 }
 
 impl Recovery {
@@ -186,14 +192,14 @@ impl Recovery {
             if reports.len() < partition.replicas.len() {
                 return None;
             }
-            return most_complete(reports, last_leader).filter(|&replica| is_up(replica));
+            return most_complete_replica(reports, last_leader).filter(|&replica| is_up(replica));
         }
         // If the last leader has not reported, no other replica is known to have a longer log.
         if self.current_report(cluster, last_leader).is_none() {
             return Some(last_leader);
         }
         reports.retain(|&(replica, _)| is_up(replica));
-        most_complete(reports, last_leader)
+        most_complete_replica(reports, last_leader)
     }
 
     /// Returns the broker's report, unless it has since registered again and may have lost records.
@@ -206,8 +212,7 @@ impl Recovery {
 
 /// Returns the replica with the highest last epoch, then the highest end offset. Ties go to a
 /// non-empty log, then to the last leader, then to the first replica.
-// RENAME most_complete most_complete_replica
-fn most_complete(
+fn most_complete_replica(
     mut reports: Vec<(BrokerId, LogReport)>,
     last_leader: BrokerId,
 ) -> Option<BrokerId> {

@@ -14,8 +14,7 @@ pub struct SweepOutcome {
     /// Number of leaders elected.
     pub elected: usize,
     /// Whether the pass stopped at its limit, so that more elections may be needed.
-    // RENAME more has_more
-    pub more: bool,
+    pub has_more: bool,
 }
 
 /// Moves leadership back to preferred replicas that are online and in sync, for at most
@@ -29,7 +28,7 @@ pub fn decide_preferred_leaders(
     sweep(
         cluster,
         elections_max,
-        SweepGoal::PreferredLeader(connectivity),
+        SweepTarget::PreferredLeader(connectivity),
     )
 }
 
@@ -40,12 +39,11 @@ pub fn decide_leaders_for_leaderless(
     cluster: Cluster<'_>,
     elections_max: usize,
 ) -> Decision<SweepOutcome> {
-    sweep(cluster, elections_max, SweepGoal::AnyLeader)
+    sweep(cluster, elections_max, SweepTarget::AnyLeader)
 }
 
 #[derive(Clone, Copy)]
-// RENAME SweepGoal SweepTarget
-enum SweepGoal<'a> {
+enum SweepTarget<'a> {
     PreferredLeader(&'a Connectivity),
     AnyLeader,
 }
@@ -53,14 +51,14 @@ enum SweepGoal<'a> {
 fn sweep(
     cluster: Cluster<'_>,
     elections_max: usize,
-    need: SweepGoal<'_>,
+    target: SweepTarget<'_>,
 ) -> Decision<SweepOutcome> {
     let mut records: Vec<Record> = Vec::new();
     for topic in cluster.image.topics().iter() {
         let mut policy = None;
         for (&index, partition) in topic.partitions.iter() {
-            let concerned = match need {
-                SweepGoal::PreferredLeader(connectivity) => {
+            let needs_election = match target {
+                SweepTarget::PreferredLeader(connectivity) => {
                     let preferred = partition.preferred_leader();
                     partition.leader != preferred
                         && cluster.may_host_leader(preferred, partition.directory(preferred), None)
@@ -68,47 +66,43 @@ fn sweep(
                             .replicas
                             .iter()
                             .any(|&id| connectivity.is_unreachable(id, preferred))
-                        && !connectivity.is_unfit_coordinator(topic, preferred)
+                        && !connectivity.is_disconnected_coordinator(topic, preferred)
                 }
-                SweepGoal::AnyLeader => !partition.has_leader(),
+                SweepTarget::AnyLeader => !partition.has_leader(),
             };
-            if !concerned {
+            if !needs_election {
                 continue;
             }
             let policy = *policy.get_or_insert_with(|| cluster.topic_policy(topic));
             let mut change = PartitionChange::new(cluster, policy, topic.id, index, partition);
-            if matches!(need, SweepGoal::PreferredLeader(_)) {
+            if matches!(target, SweepTarget::PreferredLeader(_)) {
                 change.election = Election::Preferred;
             }
             let Some(record) = change.build() else {
                 continue;
             };
-            let wanted = match need {
-                SweepGoal::PreferredLeader(_) => {
+            let is_successful = match target {
+                SweepTarget::PreferredLeader(_) => {
                     new_leader(&record) == Some(partition.preferred_leader())
                 }
-                SweepGoal::AnyLeader => new_leader(&record).is_some(),
+                SweepTarget::AnyLeader => new_leader(&record).is_some(),
             };
-            if !wanted {
+            if !is_successful {
                 continue;
             }
             if records.len() == elections_max {
-                let swept = SweepOutcome {
+                let outcome = SweepOutcome {
                     elected: records.len(),
-                    more: true,
+                    has_more: true,
                 };
-                return Decision::splittable(records, swept);
+                return Decision::splittable(records, outcome);
             }
             records.push(record.into());
         }
     }
-    let swept = SweepOutcome {
+    let outcome = SweepOutcome {
         elected: records.len(),
-        more: false,
+        has_more: false,
     };
-    Decision::splittable(records, swept)
+    Decision::splittable(records, outcome)
 }
-// RENAME all need target
-// RENAME all concerned needs_election
-// RENAME all wanted is_successful
-// RENAME all swept outcome

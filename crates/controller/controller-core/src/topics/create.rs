@@ -124,21 +124,21 @@ pub fn decide_create_topics(
     topics: &[NewTopic],
     validate_only: bool,
 ) -> Decision<CreateTopicResults> {
-    let wanted: usize = topics
+    let requested: usize = topics
         .iter()
         .map(|topic| requested_partitions(cluster, topic))
         .fold(0, usize::saturating_add);
-    if wanted > PARTITIONS_PER_REQUEST_MAX {
-        let refused = topics
+    if requested > PARTITIONS_PER_REQUEST_MAX {
+        let rejected = topics
             .iter()
-            .map(|_| Err(CreateTopicError::TooManyPartitions(wanted)));
-        return Decision::no_change(refused.collect());
+            .map(|_| Err(CreateTopicError::TooManyPartitions(requested)));
+        return Decision::no_change(rejected.collect());
     }
     let mut names = NameChecker::new(cluster, topics);
     let mut records = Vec::new();
-    let mut answers = Vec::with_capacity(topics.len());
+    let mut results = Vec::with_capacity(topics.len());
     for topic in topics {
-        let answer = names.check(cluster, topic).and_then(|name| {
+        let result = names.check(cluster, topic).and_then(|name| {
             let created = create(cluster, topic, name, &mut records)?;
             names.taken.insert(
                 created.name.as_str().replace('.', "_"),
@@ -146,12 +146,12 @@ pub fn decide_create_topics(
             );
             Ok(created)
         });
-        answers.push(answer);
+        results.push(result);
     }
     if validate_only {
         records.clear();
     }
-    Decision::atomic(records, answers)
+    Decision::atomic(records, results)
 }
 
 fn requested_partitions(cluster: Cluster<'_>, topic: &NewTopic) -> usize {
@@ -188,13 +188,13 @@ impl NameChecker {
                 .collect();
         }
         let mut seen = BTreeSet::new();
-        let twice = topics
+        let repeated = topics
             .iter()
             .map(|topic| topic.name.clone())
             .filter(|name| !seen.insert(name.clone()));
         Self {
             taken,
-            duplicates: twice.collect(),
+            duplicates: repeated.collect(),
         }
     }
 
@@ -265,11 +265,11 @@ fn create(
 /// Returns whether an operator has set `min.insync.replicas` for the whole cluster. The record
 /// written when ELR is enabled merely repeats the default and does not count.
 fn has_cluster_min_isr(cluster: Cluster<'_>) -> bool {
-    let at_run_time = cluster.image.config(&ConfigResource::all_brokers());
-    let at_run_time = at_run_time.and_then(|config| config.get(MIN_IN_SYNC_REPLICAS));
+    let dynamic = cluster.image.config(&ConfigResource::all_brokers());
+    let dynamic = dynamic.and_then(|config| config.get(MIN_IN_SYNC_REPLICAS));
     let is_default = |value: &Arc<str>| value.trim().parse() == Ok(MIN_IN_SYNC_REPLICAS_DEFAULT);
     cluster.settings.min_in_sync_replicas.is_some()
-        || at_run_time.is_some_and(|value| !is_default(value))
+        || dynamic.is_some_and(|value| !is_default(value))
 }
 
 fn checked_config(topic: &NewTopic) -> Result<Config, CreateTopicError> {
@@ -341,19 +341,13 @@ fn auto_placed_partitions(
     let positive_count = usize::try_from(count).ok().filter(|&count| count > 0);
     let factor = positive_factor.ok_or(CreateTopicError::InvalidReplicationFactor(factor))?;
     let count = positive_count.ok_or(CreateTopicError::InvalidPartitionCount(count))?;
-    let refuse = |reason| CreateTopicError::CannotPlace { factor, reason };
-    let placed = place_replicas(cluster.image, count, factor, topic.seed).map_err(refuse)?;
+    let placement_error = |reason| CreateTopicError::CannotPlace { factor, reason };
+    let placed =
+        place_replicas(cluster.image, count, factor, topic.seed).map_err(placement_error)?;
     let partitions = placed
         .iter()
         .map(|replicas| new_partition(cluster, replicas));
     partitions
-        .map(|partition| partition.ok_or(refuse(PlacementError::AllFenced)))
+        .map(|partition| partition.ok_or(placement_error(PlacementError::AllFenced)))
         .collect()
 }
-// RENAME all wanted requested
-// RENAME all refused rejected
-// RENAME all answers results
-// RENAME all answer result
-// RENAME all twice repeated
-// RENAME all at_run_time dynamic
-// RENAME all refuse placement_error

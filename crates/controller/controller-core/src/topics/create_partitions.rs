@@ -91,24 +91,24 @@ pub fn decide_create_partitions(
 ) -> Decision<Vec<Result<(), CreatePartitionsError>>> {
     let mut records = Vec::new();
     let mut budget = PARTITIONS_PER_REQUEST_MAX;
-    let mut answers = Vec::with_capacity(topics.len());
+    let mut results = Vec::with_capacity(topics.len());
     for topic in topics {
-        let twice = topics
+        let is_duplicate = topics
             .iter()
             .filter(|other| other.topic == topic.topic)
             .count()
             > 1;
-        let answer = if twice {
+        let result = if is_duplicate {
             Err(CreatePartitionsError::DuplicateTopic(topic.topic.clone()))
         } else {
             add_partitions(cluster, topic, &mut budget, &mut records)
         };
-        answers.push(answer);
+        results.push(result);
     }
     if validate_only {
         records.clear();
     }
-    Decision::atomic(records, answers)
+    Decision::atomic(records, results)
 }
 
 /// Rejects an assignment that exceeds the store's size limit, before any of it is written.
@@ -127,12 +127,14 @@ fn check_size(
         let ids: usize = replicas.iter().map(|id| digits(id.0) + 1).sum();
         digits(index) + ids + 5
     };
-    let known = topic.partitions.iter();
-    let known: usize = known.map(|(index, it)| size(index.0, &it.replicas)).sum();
+    let existing = topic.partitions.iter();
+    let existing: usize = existing
+        .map(|(index, it)| size(index.0, &it.replicas))
+        .sum();
     let first = i32::try_from(topic.partition_count()).expect("below the requested count");
     let added = (first..).zip(added);
     let added: usize = added.map(|(index, replicas)| size(index, replicas)).sum();
-    let bytes = known + added;
+    let bytes = existing + added;
     match bytes > limit {
         true => Err(CreatePartitionsError::TooLarge {
             partitions,
@@ -145,19 +147,19 @@ fn check_size(
 
 fn add_partitions(
     cluster: Cluster<'_>,
-    wanted: &NewPartitions,
+    request: &NewPartitions,
     budget: &mut usize,
     records: &mut Vec<Record>,
 ) -> Result<(), CreatePartitionsError> {
-    let topic = cluster.image.topic(&wanted.topic);
-    let topic = topic.ok_or_else(|| CreatePartitionsError::UnknownTopic(wanted.topic.clone()))?;
+    let topic = cluster.image.topic(&request.topic);
+    let topic = topic.ok_or_else(|| CreatePartitionsError::UnknownTopic(request.topic.clone()))?;
     let current = topic.partition_count();
-    let count = usize::try_from(wanted.count).unwrap_or(0);
+    let count = usize::try_from(request.count).unwrap_or(0);
     if count == current {
         return Err(CreatePartitionsError::NothingToAdd(current));
     }
     if count < current {
-        let (topic, requested) = (wanted.topic.clone(), wanted.count);
+        let (topic, requested) = (request.topic.clone(), request.count);
         return Err(CreatePartitionsError::NotAnIncrease {
             topic,
             current,
@@ -170,7 +172,7 @@ fn add_partitions(
         .ok_or(CreatePartitionsError::TooManyPartitions(added))?;
     let factor = topic.replication_factor();
     let first = i32::try_from(current).expect("below the requested count");
-    let assignments = match &wanted.assignments {
+    let assignments = match &request.assignments {
         Some(assignments) if assignments.len() != added => {
             let given = assignments.len();
             return Err(CreatePartitionsError::AssignmentCount { added, given });
@@ -182,7 +184,7 @@ fn add_partitions(
             }
             assignments.clone()
         }
-        None => place_replicas(cluster.image, added, factor, wanted.seed)
+        None => place_replicas(cluster.image, added, factor, request.seed)
             .map_err(|reason| CreatePartitionsError::CannotPlace { factor, reason })?,
     };
     check_size(cluster, topic, &assignments, count)?;
@@ -194,8 +196,3 @@ fn add_partitions(
     records.extend(partition_records(topic.id, first, &partitions));
     Ok(())
 }
-// RENAME all answers results
-// RENAME all answer result
-// RENAME all twice is_duplicate
-// RENAME all known existing
-// RENAME all wanted request

@@ -20,7 +20,7 @@ pub fn decide_delete_topics(
     ids: &[TopicId],
 ) -> Decision<Vec<Result<TopicName, UnknownTopicId>>> {
     let mut records = Vec::new();
-    let mut answers = Vec::with_capacity(ids.len());
+    let mut results = Vec::with_capacity(ids.len());
     let mut removed = BTreeSet::new();
     for &id in ids {
         let topic = cluster
@@ -28,7 +28,7 @@ pub fn decide_delete_topics(
             .topics()
             .by_id(id)
             .filter(|_| removed.insert(id));
-        answers.push(
+        results.push(
             topic
                 .map(|topic| topic.name.clone())
                 .ok_or(UnknownTopicId(id)),
@@ -37,6 +37,5 @@ pub fn decide_delete_topics(
             records.push(RemoveTopicRecord { topic_id: id }.into());
         }
     }
-    Decision::atomic(records, answers)
+    Decision::atomic(records, results)
 }
-// RENAME all answers results

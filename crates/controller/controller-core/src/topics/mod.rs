@@ -63,11 +63,11 @@ pub(crate) fn check_assignment(
     if let Some(&cordoned) = sorted.iter().find(is_cordoned) {
         return Err(AssignmentError::Cordoned(cordoned));
     }
-    let twice = sorted
+    let duplicate = sorted
         .iter()
         .zip(sorted.iter().skip(1))
         .find(|(left, right)| left == right);
-    if let Some((&id, _)) = twice {
+    if let Some((&id, _)) = duplicate {
         return Err(AssignmentError::DuplicateBroker(id));
     }
     match factor {
@@ -137,4 +137,3 @@ pub fn random_topic_id(random: [u8; 16]) -> TopicId {
     bytes[VARIANT] = bytes[VARIANT] & 0x3f | 0x80;
     Uuid(bytes)
 }
-// RENAME all twice duplicate

@@ -74,14 +74,14 @@ impl BrokerRotation {
         if self.taken == self.brokers.len() {
             return None;
         }
-        let place = (self.offset + self.shift + self.taken) % self.brokers.len();
+        let index = (self.offset + self.shift + self.taken) % self.brokers.len();
         self.taken += 1;
-        self.brokers.get(place).copied()
+        self.brokers.get(index).copied()
     }
 
-    fn begin_partition(&mut self, moved: usize) {
+    fn begin_partition(&mut self, shift: usize) {
         self.taken = 0;
-        self.shift = moved;
+        self.shift = shift;
     }
 }
 
@@ -99,7 +99,7 @@ pub(crate) fn place_replicas(
     seed: u64,
 ) -> Result<Vec<Vec<BrokerId>>, PlacementError> {
     let mut racks = BTreeMap::<Option<Arc<str>>, Rack>::new();
-    let (mut brokers, mut in_service) = (0, 0);
+    let (mut brokers, mut unfenced_count) = (0, 0);
     for broker in image
         .brokers()
         .values()
@@ -109,26 +109,26 @@ pub(crate) fn place_replicas(
             continue;
         }
         let rack = racks.entry(broker.rack.clone()).or_default();
-        let turns = if broker.fenced {
+        let rotation = if broker.fenced {
             &mut rack.fenced
         } else {
             &mut rack.unfenced
         };
-        turns.brokers.push(broker.id);
+        rotation.brokers.push(broker.id);
         brokers += 1;
-        in_service += usize::from(!broker.fenced);
+        unfenced_count += usize::from(!broker.fenced);
     }
     if factor > brokers {
         return Err(PlacementError::TooFewBrokers { factor, brokers });
     }
-    if in_service == 0 {
+    if unfenced_count == 0 {
         return Err(PlacementError::AllFenced);
     }
     let mut shuffler = Shuffler(seed);
     let mut racks: Vec<_> = racks.into_values().collect();
     for rack in &mut racks {
-        for turns in [&mut rack.unfenced, &mut rack.fenced] {
-            turns.offset = shuffler.below(turns.brokers.len());
+        for rotation in [&mut rack.unfenced, &mut rack.fenced] {
+            rotation.offset = shuffler.below(rotation.brokers.len());
         }
     }
     let first_rack = shuffler.below(racks.len());
@@ -136,7 +136,7 @@ pub(crate) fn place_replicas(
     for partition in 0..partitions {
         // The pattern would repeat once every unfenced broker has led a partition. Reshuffle, so
         // that one leader's followers are not always the same few brokers.
-        if partition > 0 && in_service > 1 && partition % in_service == 0 {
+        if partition > 0 && unfenced_count > 1 && partition % unfenced_count == 0 {
             shuffler.shuffle(&mut racks);
             for rack in &mut racks {
                 shuffler.shuffle(&mut rack.unfenced.brokers);
@@ -144,36 +144,40 @@ pub(crate) fn place_replicas(
             }
         }
         let (round, within_round) = (partition / racks.len(), partition % racks.len());
-        let leading = (first_rack + within_round) % racks.len();
-        for (place, rack) in racks.iter_mut().enumerate() {
-            let moved = round + if place == leading { 0 } else { within_round };
-            rack.unfenced.begin_partition(moved);
-            rack.fenced.begin_partition(moved);
+        let leader_rack = (first_rack + within_round) % racks.len();
+        for (index, rack) in racks.iter_mut().enumerate() {
+            let shift = round
+                + if index == leader_rack {
+                    0
+                } else {
+                    within_round
+                };
+            rack.unfenced.begin_partition(shift);
+            rack.fenced.begin_partition(shift);
         }
-        placed.push(place_one(&mut racks, leading, factor));
+        placed.push(place_partition(&mut racks, leader_rack, factor));
     }
     Ok(placed)
 }
 
-// RENAME place_one place_partition
-fn place_one(racks: &mut [Rack], leading: usize, factor: usize) -> Vec<BrokerId> {
+fn place_partition(racks: &mut [Rack], leader_rack: usize, factor: usize) -> Vec<BrokerId> {
     let count = racks.len();
     let mut replicas = Vec::with_capacity(factor);
-    let leads = (0..count)
-        .map(|step| (leading + step) % count)
-        .find_map(|place| {
-            let leader = racks.get_mut(place)?.unfenced.next()?;
-            Some((place, leader))
+    let first_replica = (0..count)
+        .map(|step| (leader_rack + step) % count)
+        .find_map(|index| {
+            let leader = racks.get_mut(index)?.unfenced.next()?;
+            Some((index, leader))
         });
-    let Some((mut place, leader)) = leads else {
+    let Some((mut index, leader)) = first_replica else {
         return replicas;
     };
     replicas.push(leader);
     // This terminates because there are at least `factor` brokers.
     while replicas.len() < factor {
-        place = (place + 1) % count;
+        index = (index + 1) % count;
         let next = racks
-            .get_mut(place)
+            .get_mut(index)
             .and_then(|rack| rack.unfenced.next().or_else(|| rack.fenced.next()));
         replicas.extend(next);
     }
@@ -189,9 +193,3 @@ pub(super) fn all_cordoned(broker: &metadata::BrokerRegistration) -> bool {
         _ => false,
     }
 }
-// RENAME all place index
-// RENAME all moved shift
-// RENAME all turns rotation
-// RENAME all in_service unfenced_count
-// RENAME all leading leader_rack
-// RENAME all leads first_replica

@@ -7,8 +7,7 @@ use controller_core::{
 };
 use metadata::ConfigResource;
 
-// RENAME set set_config
-fn set(
+fn set_config(
     simulation: &mut Simulation,
     resource: &ConfigResource,
     key: &str,
@@ -39,7 +38,7 @@ fn zero_broker_retention_is_rejected() {
     ] {
         for validate_only in [true, false] {
             let mut retention = |value| {
-                set(
+                set_config(
                     &mut simulation,
                     &resource,
                     "log.retention.ms",
@@ -57,7 +56,7 @@ fn zero_broker_retention_is_rejected() {
 fn plugin_settings_are_stored() {
     let mut simulation = Simulation::with_brokers(1);
     let all = ConfigResource::all_brokers();
-    set(&mut simulation, &all, "my.plugin.level", "1", false).expect("stored");
+    set_config(&mut simulation, &all, "my.plugin.level", "1", false).expect("stored");
     let stored = simulation
         .image
         .config(&all)
@@ -65,7 +64,7 @@ fn plugin_settings_are_stored() {
     assert_eq!(stored.map(|value| &**value), Some("1"));
     let long = "k".repeat(40_000);
     assert!(matches!(
-        set(&mut simulation, &all, &long, "1", false),
+        set_config(&mut simulation, &all, &long, "1", false),
         Err(AlterConfigError::ValueTooLong(_))
     ));
 }
@@ -81,10 +80,10 @@ fn invalid_value_is_reported_before_broker_level_min_isr() {
     };
     let decision =
         decide_alter_configs(simulation.cluster(), &[alteration], AlterOptions::default());
-    let answer = simulation.apply(decision).pop().expect("one result");
+    let result = simulation.apply(decision).pop().expect("one result");
     assert!(
-        matches!(answer, Err(AlterConfigError::Invalid(_))),
-        "{answer:?}"
+        matches!(result, Err(AlterConfigError::Invalid(_))),
+        "{result:?}"
     );
 }
 
@@ -115,4 +114,3 @@ fn duplicate_resource_and_duplicate_key_have_distinct_messages() {
         ]
     );
 }
-// RENAME all answer result

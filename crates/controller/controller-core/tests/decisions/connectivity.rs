@@ -17,12 +17,14 @@ fn three_replicas(min_isr: usize) -> Simulation {
 }
 
 /// Builds confirmed reports from `broken_links`, a list of (reporter, unreachable broker) pairs.
-fn connectivity(alive: &[i32], cuts: &[(i32, i32)]) -> Connectivity {
+fn connectivity(alive: &[i32], broken_links: &[(i32, i32)]) -> Connectivity {
     let reports = |&broker: &i32| {
-        let own = cuts.iter().filter(|(from, _)| *from == broker);
+        let reported = broken_links.iter().filter(|(from, _)| *from == broker);
         (
             id(broker),
-            own.map(|(_, to)| (id(*to), Suspicion::Confirmed)).collect(),
+            reported
+                .map(|(_, to)| (id(*to), Suspicion::Confirmed))
+                .collect(),
         )
     };
     Connectivity {
@@ -83,13 +85,13 @@ fn new_leader_comes_from_isr_and_old_leader_joins_elr() {
 #[test]
 fn replica_in_lost_directory_does_not_take_over() {
     let mut simulation = three_replicas(2);
-    let blocked = DirectoryAssignment {
+    let lost = DirectoryAssignment {
         directory: metadata::LOST_DIRECTORY,
         topic: simulation.image.topic("t").expect("it exists").id,
         partition: PartitionIndex(0),
     };
     let (cluster, epoch) = (simulation.cluster(), simulation.epoch(2));
-    let decision = decide_assign_replicas_to_directories(cluster, id(2), epoch, &[blocked]);
+    let decision = decide_assign_replicas_to_directories(cluster, id(2), epoch, &[lost]);
     simulation.apply(decision.expect("the current epoch"));
     simulation.alter_isr("t", &[1, 2, 3]);
     let reports = connectivity(&[1, 2, 3], &[(2, 1), (3, 1)]);
@@ -117,10 +119,10 @@ fn unreachable_preferred_leader_is_not_restored() {
 #[test]
 fn transaction_coordinator_moves_to_fully_connected_broker() {
     const TOPIC: &str = "__transaction_state";
-    for (replicas, cut) in [([1, 3, 4], (2, 1)), ([2, 3, 4], (2, 1))] {
+    for (replicas, broken_link) in [([1, 3, 4], (2, 1)), ([2, 3, 4], (2, 1))] {
         let mut simulation = Simulation::with_brokers(4);
         simulation.create_topic(TOPIC, &replicas, 2);
-        let reports = connectivity(&[1, 2, 3, 4], &[cut]);
+        let reports = connectivity(&[1, 2, 3, 4], &[broken_link]);
         simulation.apply(decide_unreachable_leaders(
             simulation.cluster(),
             &reports,
@@ -132,7 +134,3 @@ fn transaction_coordinator_moves_to_fully_connected_broker() {
         assert_eq!(preferred.outcome.elected, 0);
     }
 }
-// RENAME all cuts broken_links
-// RENAME all cut broken_link
-// RENAME all own reported
-// RENAME all blocked lost

@@ -8,10 +8,8 @@ use controller_core::{
 use metadata::records::{ConfigRecord, UserScramCredentialRecord};
 use metadata::{ConfigResource, ConfigResourceType, Image, MetadataVersion, Record};
 
-// RENAME ELIGIBLE ELR_FEATURE
-const ELIGIBLE: &str = metadata::ELIGIBLE_LEADER_REPLICAS_VERSION;
-// RENAME TRANSACTIONS TRANSACTION_FEATURE
-const TRANSACTIONS: &str = metadata::TRANSACTION_VERSION;
+const ELR_FEATURE: &str = metadata::ELIGIBLE_LEADER_REPLICAS_VERSION;
+const TRANSACTION_FEATURE: &str = metadata::TRANSACTION_VERSION;
 
 fn levels(simulation: &Simulation) -> Vec<(&str, i16)> {
     let features = simulation.image.features().iter();
@@ -38,23 +36,23 @@ fn update(
 
 #[test]
 fn new_cluster_starts_at_formatted_feature_levels() {
-    for (formatted, begins) in [
+    for (formatted, expected) in [
         (
             &[][..],
             &[
-                (ELIGIBLE, 1),
+                (ELR_FEATURE, 1),
                 ("metadata.version", MetadataVersion::LATEST.0),
-                (TRANSACTIONS, 2),
+                (TRANSACTION_FEATURE, 2),
             ][..],
         ),
         (&[("metadata.version", 7)], &[("metadata.version", 7)]),
         (
-            &[("metadata.version", 27), (ELIGIBLE, 1)],
-            &[(ELIGIBLE, 1), ("metadata.version", 27)],
+            &[("metadata.version", 27), (ELR_FEATURE, 1)],
+            &[(ELR_FEATURE, 1), ("metadata.version", 27)],
         ),
         (
-            &[("metadata.version", 27), (TRANSACTIONS, 1)],
-            &[("metadata.version", 27), (TRANSACTIONS, 1)],
+            &[("metadata.version", 27), (TRANSACTION_FEATURE, 1)],
+            &[("metadata.version", 27), (TRANSACTION_FEATURE, 1)],
         ),
         // Unsupported features stay disabled.
         (
@@ -67,7 +65,7 @@ fn new_cluster_starts_at_formatted_feature_levels() {
         ),
     ] {
         let simulation = Simulation::formatted(formatted);
-        assert_eq!(levels(&simulation), begins);
+        assert_eq!(levels(&simulation), expected);
         assert_eq!(simulation.image.open_transaction(), None);
         assert!(decide_activation(simulation.cluster()).records.is_empty());
     }
@@ -94,12 +92,12 @@ fn new_cluster_has_formatted_scram_users() {
 fn lossy_downgrade_is_rejected_even_if_unsafe() {
     for upgrade_type in [UpgradeType::SafeDowngrade, UpgradeType::UnsafeDowngrade] {
         let mut simulation = Simulation::formatted(&[("metadata.version", 30)]);
-        let refused = update(&mut simulation, &[("metadata.version", 29)], upgrade_type);
+        let rejected = update(&mut simulation, &[("metadata.version", 29)], upgrade_type);
         let expected = UpdateFeaturesError::LosesMetadata {
             current: MetadataVersion(30),
             level: MetadataVersion(29),
         };
-        assert_eq!(refused, Err(expected));
+        assert_eq!(rejected, Err(expected));
         let mut simulation = Simulation::formatted(&[("metadata.version", 29)]);
         assert_eq!(
             update(&mut simulation, &[("metadata.version", 25)], upgrade_type),
@@ -112,15 +110,15 @@ fn lossy_downgrade_is_rejected_even_if_unsafe() {
 #[test]
 fn enabling_elr_fails_if_metadata_version_is_too_low() {
     let mut simulation = Simulation::formatted(&[("metadata.version", 22)]);
-    let refused = update(&mut simulation, &[(ELIGIBLE, 1)], UpgradeType::Upgrade);
+    let rejected = update(&mut simulation, &[(ELR_FEATURE, 1)], UpgradeType::Upgrade);
     assert!(
         matches!(
-            refused,
+            rejected,
             Err(UpdateFeaturesError::NeedsMetadataVersion { .. })
         ),
-        "{refused:?}"
+        "{rejected:?}"
     );
-    let both = [(ELIGIBLE, 1), ("metadata.version", 25)];
+    let both = [(ELR_FEATURE, 1), ("metadata.version", 25)];
     assert_eq!(update(&mut simulation, &both, UpgradeType::Upgrade), Ok(()));
     assert!(simulation.image.eligible_leader_replicas_enabled());
 }
@@ -129,9 +127,13 @@ fn enabling_elr_fails_if_metadata_version_is_too_low() {
 fn upgrade_is_rejected_while_voter_is_unregistered() {
     let mut simulation = Simulation::formatted(&[("metadata.version", 29)]);
     simulation.settings.voters = [id(100), id(101)].into();
-    let rise = [("metadata.version", 30)];
-    let refused = update(&mut simulation, &rise, UpgradeType::Upgrade).expect_err("101 may be old");
-    assert!(refused.to_string().contains("Controller 101"), "{refused}");
+    let upgrade = [("metadata.version", 30)];
+    let rejected =
+        update(&mut simulation, &upgrade, UpgradeType::Upgrade).expect_err("101 may be old");
+    assert!(
+        rejected.to_string().contains("Controller 101"),
+        "{rejected}"
+    );
     assert_eq!(
         update(
             &mut simulation,
@@ -141,33 +143,36 @@ fn upgrade_is_rejected_while_voter_is_unregistered() {
         Ok(())
     );
     simulation.settings.voters = [id(100)].into();
-    assert_eq!(update(&mut simulation, &rise, UpgradeType::Upgrade), Ok(()));
+    assert_eq!(
+        update(&mut simulation, &upgrade, UpgradeType::Upgrade),
+        Ok(())
+    );
 }
 
 #[test]
 fn unsupported_feature_level_is_rejected() {
     let mut simulation = Simulation::with_brokers(1);
-    let wanted = |feature: &str, level, upgrade_type| FeatureUpdate {
+    let feature_update = |feature: &str, level, upgrade_type| FeatureUpdate {
         feature: feature.into(),
         level,
         upgrade_type,
     };
-    for refused in [
-        wanted("group.version", 1, UpgradeType::Upgrade),
-        wanted(
+    for rejected in [
+        feature_update("group.version", 1, UpgradeType::Upgrade),
+        feature_update(
             "metadata.version",
             MetadataVersion::LATEST.0 + 1,
             UpgradeType::Upgrade,
         ),
-        wanted("metadata.version", 29, UpgradeType::Upgrade),
-        wanted("no.such.feature", 1, UpgradeType::Upgrade),
-        wanted("group.version", -1, UpgradeType::UnsafeDowngrade),
+        feature_update("metadata.version", 29, UpgradeType::Upgrade),
+        feature_update("no.such.feature", 1, UpgradeType::Upgrade),
+        feature_update("group.version", -1, UpgradeType::UnsafeDowngrade),
     ] {
         let decided =
-            decide_update_features(simulation.cluster(), std::slice::from_ref(&refused), false);
-        assert!(decided.is_err(), "{refused:?}");
+            decide_update_features(simulation.cluster(), std::slice::from_ref(&rejected), false);
+        assert!(decided.is_err(), "{rejected:?}");
     }
-    let off = wanted(
+    let off = feature_update(
         "eligible.leader.replicas.version",
         0,
         UpgradeType::SafeDowngrade,
@@ -180,14 +185,14 @@ fn unsupported_feature_level_is_rejected() {
 #[test]
 fn bootstrap_keeps_existing_cluster_min_isr() {
     let mut simulation = Simulation::fresh();
-    let brought = ConfigRecord {
+    let imported = ConfigRecord {
         resource_type: ConfigResourceType::BROKER.0,
         resource_name: "".into(),
         name: "min.insync.replicas".into(),
         value: Some("2".into()),
     };
     let position = simulation.image.position();
-    simulation.image = Image::from_snapshot(position, [Record::from(brought)]).expect("an image");
+    simulation.image = Image::from_snapshot(position, [Record::from(imported)]).expect("an image");
     let decision = decide_activation(simulation.cluster());
     assert!(!decision.records.is_empty());
     simulation.apply(decision);
@@ -200,24 +205,23 @@ fn bootstrap_keeps_existing_cluster_min_isr() {
 fn transactions_require_support_from_all_registered_brokers() {
     let mut simulation = Simulation::with_brokers(3);
     assert_eq!(simulation.image.transaction_version(), Ok(2));
-    let off = [(TRANSACTIONS, 0)];
+    let off = [(TRANSACTION_FEATURE, 0)];
     assert_eq!(
         update(&mut simulation, &off, UpgradeType::SafeDowngrade),
         Ok(())
     );
     assert_eq!(simulation.image.transaction_version(), Ok(0));
     let mut old = simulation.request(4);
-    old.features.remove(TRANSACTIONS);
+    old.features.remove(TRANSACTION_FEATURE);
     simulation.register(&old);
     assert_eq!(simulation.image.transaction_version(), Err(id(4)));
-    let refused = update(&mut simulation, &[(TRANSACTIONS, 2)], UpgradeType::Upgrade);
+    let rejected = update(
+        &mut simulation,
+        &[(TRANSACTION_FEATURE, 2)],
+        UpgradeType::Upgrade,
+    );
     assert!(
-        matches!(refused, Err(UpdateFeaturesError::Unsupported { .. })),
-        "{refused:?}"
+        matches!(rejected, Err(UpdateFeaturesError::Unsupported { .. })),
+        "{rejected:?}"
     );
 }
-// RENAME all begins expected
-// RENAME all refused rejected
-// RENAME all rise upgrade
-// RENAME all wanted feature_update
-// RENAME all brought imported

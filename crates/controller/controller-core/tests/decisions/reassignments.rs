@@ -1,6 +1,6 @@
 //! Partition reassignment.
 
-use crate::cluster::{Simulation, alive, id, ids};
+use crate::cluster::{Simulation, all_caught_up, id, ids};
 use controller_core::{
     AlterPartitionError, AssignmentError, ReassignError, ReassignmentTarget,
     decide_alter_reassignments, list_reassignments,
@@ -55,9 +55,9 @@ fn reassignment_adds_then_removes_replicas_and_moves_leader() {
     // The last replica to catch up completes the reassignment, and the old leader is told about the
     // new one.
     let proposal = simulation.proposal("t", &[1, 2, 3, 4, 5]);
-    let answer = simulation.propose("t", proposal);
+    let result = simulation.propose("t", proposal);
     assert_eq!(
-        answer,
+        result,
         Err(AlterPartitionError::NewLeaderElected { leader: id(4) })
     );
     assert_eq!(assignment(&simulation), "[4,5,3] adding [] removing []");
@@ -93,9 +93,9 @@ fn reassignment_waits_only_for_added_replicas() {
         simulation.fence(&[3]);
         reassign(&mut simulation, Some(target)).expect("begun");
         let proposal = simulation.proposal("t", in_sync);
-        let answer = simulation.propose("t", proposal);
+        let result = simulation.propose("t", proposal);
         let moved = Err(AlterPartitionError::NewLeaderElected { leader: id(4) });
-        assert!(answer.is_ok() || answer == moved, "{answer:?}");
+        assert!(result.is_ok() || result == moved, "{result:?}");
         assert!(!simulation.partition("t").is_reassigning(), "{target:?}");
         assert_eq!(simulation.partition("t").replicas, ids(target));
     }
@@ -188,16 +188,16 @@ fn reassignment_completes_after_any_single_broker_failure() {
         assert!(simulation.partition("t").has_leader());
         simulation.restart_uncleanly(dead);
         let leader = simulation.partition("t").leader.0;
-        let mut everybody = vec![leader];
-        everybody.extend((1..=5).filter(|&replica| replica != leader));
-        let proposal = simulation.proposal("t", &everybody);
-        let answer = simulation.propose("t", proposal);
+        let mut all_replicas = vec![leader];
+        all_replicas.extend((1..=5).filter(|&replica| replica != leader));
+        let proposal = simulation.proposal("t", &all_replicas);
+        let result = simulation.propose("t", proposal);
         assert!(
             matches!(
-                answer,
+                result,
                 Ok(_) | Err(AlterPartitionError::NewLeaderElected { .. })
             ),
-            "{dead}: {answer:?}"
+            "{dead}: {result:?}"
         );
         assert_eq!(
             assignment(&simulation),
@@ -211,10 +211,10 @@ fn reassignment_completes_after_any_single_broker_failure() {
 fn invalid_targets_are_rejected() {
     let mut simulation = Simulation::with_brokers(4);
     simulation.create_topic("t", &[1, 2], 1);
-    let mut cordons = simulation.heartbeat_request(4);
+    let mut heartbeat = simulation.heartbeat_request(4);
     let directories = simulation.image.broker(id(4)).map(|it| it.log_dirs.clone());
-    cordons.cordoned_log_dirs = directories;
-    simulation.heartbeat(&cordons, alive());
+    heartbeat.cordoned_log_dirs = directories;
+    simulation.heartbeat(&heartbeat, all_caught_up());
     for (target, error) in [
         (&[][..], AssignmentError::Empty),
         (&[1, 4], AssignmentError::Cordoned(id(4))),
@@ -231,18 +231,21 @@ fn invalid_targets_are_rejected() {
         partition: PartitionIndex(0),
         replicas: None,
     };
-    let beyond = ReassignmentTarget {
+    let unknown_partition = ReassignmentTarget {
         topic: "t".into(),
         partition: PartitionIndex(7),
         replicas: None,
     };
-    let more = ReassignmentTarget {
+    let higher_factor = ReassignmentTarget {
         topic: "t".into(),
         partition: PartitionIndex(0),
         replicas: Some(ids(&[1, 2, 3])),
     };
-    let decision =
-        decide_alter_reassignments(simulation.cluster(), &[unknown, beyond, more], false);
+    let decision = decide_alter_reassignments(
+        simulation.cluster(),
+        &[unknown, unknown_partition, higher_factor],
+        false,
+    );
     assert!(decision.records.is_empty());
     assert!(matches!(
         decision.outcome.as_slice(),
@@ -268,20 +271,18 @@ fn ongoing_reassignments_are_listed() {
         (only.topic.as_str(), only.adding_replicas.as_slice()),
         ("t", ids(&[2]).as_slice())
     );
-    let named = |topic: &str| {
+    let list_topic = |topic: &str| {
         list_reassignments(
             simulation.cluster(),
             Some(&[(topic.into(), vec![PartitionIndex(0)])]),
         )
     };
     assert_eq!(
-        (named("t").len(), named("other").len(), named("gone").len()),
+        (
+            list_topic("t").len(),
+            list_topic("other").len(),
+            list_topic("gone").len()
+        ),
         (1, 0, 0)
     );
 }
-// RENAME all answer result
-// RENAME all everybody all_replicas
-// RENAME all cordons heartbeat
-// RENAME all named list_topic
-// RENAME all beyond unknown_partition
-// RENAME all more higher_factor

@@ -20,13 +20,13 @@ fn broker_id_is_reusable_only_after_session_expiry_or_proven_restart() {
         (RegisteredProcess::WithoutSession, other_directory, true),
     ];
     for (registered, previous_broker_epoch, is_registered) in cases {
-        let terms = RegistrationContext {
+        let context = RegistrationContext {
             registered,
             ..simulation.registration_context()
         };
         let mut request = simulation.request(1);
         request.previous_broker_epoch = previous_broker_epoch;
-        let decision = decide_register_broker(simulation.cluster(), &request, terms);
+        let decision = decide_register_broker(simulation.cluster(), &request, context);
         let expected =
             (!is_registered).then(|| RegistrationError::DuplicateBrokerRegistration(id(1)));
         assert_eq!(
@@ -42,10 +42,10 @@ fn invalid_registration_is_rejected_with_message() {
     let mut simulation = Simulation::with_brokers(2);
     let mut foreign = simulation.request(3);
     foreign.cluster_id = "another".into();
-    let mut without = simulation.request(3);
-    without.log_dirs.clear();
-    let mut stolen = simulation.request(3);
-    stolen.log_dirs = simulation
+    let mut no_directories = simulation.request(3);
+    no_directories.log_dirs.clear();
+    let mut duplicate_directory = simulation.request(3);
+    duplicate_directory.log_dirs = simulation
         .image
         .broker(id(1))
         .expect("registered")
@@ -53,21 +53,17 @@ fn invalid_registration_is_rejected_with_message() {
         .clone();
     let mut old = simulation.request(3);
     old.features.remove("metadata.version");
-    for request in [foreign, without, stolen, old] {
-        let refused = decide_register_broker(
+    for request in [foreign, no_directories, duplicate_directory, old] {
+        let rejected = decide_register_broker(
             simulation.cluster(),
             &request,
             simulation.registration_context(),
         );
         assert!(
-            !refused
+            !rejected
                 .expect_err("invalid registration")
                 .to_string()
                 .is_empty()
         );
     }
 }
-// RENAME all terms context
-// RENAME all refused rejected
-// RENAME all without no_directories
-// RENAME all stolen duplicate_directory

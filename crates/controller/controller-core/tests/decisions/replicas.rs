@@ -1,6 +1,6 @@
 //! ISR and ELR changes and leader elections.
 
-use crate::cluster::{Simulation, alive, id, ids};
+use crate::cluster::{Simulation, all_caught_up, id, ids};
 use controller_core::{
     AlterPartitionError, BrokerState, Connectivity, ElectionTarget, ElectionType, Liveness,
     PartitionsToElect, decide_alter_partitions, decide_elect_leaders, decide_fence,
@@ -146,12 +146,12 @@ fn same_incarnation_updates_registration_and_stays_in_isr() {
     assert_eq!(simulation.state("t"), "leader 1 in sync [1,2] eligible []");
     // If epochs identify store sessions, the same incarnation gets a new epoch and still stays in
     // the ISR.
-    let terms = controller_core::RegistrationContext {
+    let context = controller_core::RegistrationContext {
         renews_epoch: true,
         ..simulation.registration_context()
     };
     let decision =
-        decide_register_broker(simulation.cluster(), &request, terms).expect("the same run");
+        decide_register_broker(simulation.cluster(), &request, context).expect("the same run");
     assert!(simulation.apply(decision).epoch > epoch);
     assert_eq!(simulation.state("t"), "leader 1 in sync [1,2] eligible []");
 }
@@ -167,17 +167,17 @@ fn isr_proposal_with_fenced_or_stopping_replica_is_rejected() {
     let mut stop = simulation.heartbeat_request(3);
     stop.wants_shutdown = true;
     assert_eq!(
-        simulation.heartbeat(&stop, alive()).state,
+        simulation.heartbeat(&stop, all_caught_up()).state,
         BrokerState::ControlledShutdown
     );
-    for (set, why) in [(&[1, 2][..], "fenced"), (&[1, 3], "shutting down")] {
+    for (set, reason) in [(&[1, 2][..], "fenced"), (&[1, 3], "shutting down")] {
         let proposal = simulation.proposal("t", set);
-        let refused = simulation.propose("t", proposal);
+        let rejected = simulation.propose("t", proposal);
         assert_eq!(
-            refused,
+            rejected,
             Err(AlterPartitionError::IneligibleReplicas(vec![(
                 id(set[1]),
-                why
+                reason
             )]))
         );
     }
@@ -193,10 +193,10 @@ fn isr_proposal_with_stale_broker_epoch_is_rejected() {
     assert_eq!(simulation.state("t"), "leader 1 in sync [1] eligible []");
     let mut late = simulation.proposal("t", &[1, 2]);
     late.in_sync = vec![(id(1), simulation.epoch(1)), (id(2), old)];
-    let refused = simulation.propose("t", late.clone());
+    let rejected = simulation.propose("t", late.clone());
     assert!(
-        matches!(refused, Err(AlterPartitionError::IneligibleReplicas(_))),
-        "{refused:?}"
+        matches!(rejected, Err(AlterPartitionError::IneligibleReplicas(_))),
+        "{rejected:?}"
     );
     // The proposal is accepted with the current broker epoch or an unknown one.
     late.in_sync = vec![(id(1), BrokerEpoch::NONE), (id(2), simulation.epoch(2))];
@@ -376,8 +376,8 @@ fn unclean_election_requires_topic_setting_or_admin_request() {
         topic: "safe".into(),
         partition: PartitionIndex(0),
     };
-    let these = PartitionsToElect::Listed(vec![target.clone(), target.clone()]);
-    let decision = decide_elect_leaders(simulation.cluster(), ElectionType::Unclean, &these);
+    let partitions = PartitionsToElect::Listed(vec![target.clone(), target.clone()]);
+    let decision = decide_elect_leaders(simulation.cluster(), ElectionType::Unclean, &partitions);
     assert_eq!(decision.records.len(), 1);
     assert_eq!(simulation.apply(decision).get(&target), Some(&Ok(())));
     assert_eq!(simulation.state("safe"), "leader 2 in sync [2] eligible []");
@@ -404,7 +404,7 @@ fn sweep_restores_preferred_leaders_once_they_are_in_sync() {
         &PartitionsToElect::All,
     );
     assert!(all.outcome.values().all(
-        |answer| *answer == Err(controller_core::ElectLeaderError::PreferredLeaderNotAvailable)
+        |result| *result == Err(controller_core::ElectLeaderError::PreferredLeaderNotAvailable)
     ));
     let topic = simulation.image.topic("t").expect("it exists").id;
     let proposals: Vec<_> = (0..5)
@@ -419,12 +419,12 @@ fn sweep_restores_preferred_leaders_once_they_are_in_sync() {
         decide_alter_partitions(simulation.cluster(), id(2), simulation.epoch(2), &proposals)
             .expect("its epoch");
     assert!(simulation.apply(decision).iter().all(Result::is_ok));
-    let swept = decide_preferred_leaders(simulation.cluster(), &Connectivity::default(), 3);
-    assert_eq!((swept.outcome.elected, swept.outcome.more), (3, true));
-    simulation.apply(swept);
-    let swept = decide_preferred_leaders(simulation.cluster(), &Connectivity::default(), 3);
-    assert_eq!((swept.outcome.elected, swept.outcome.more), (2, false));
-    simulation.apply(swept);
+    let sweep = decide_preferred_leaders(simulation.cluster(), &Connectivity::default(), 3);
+    assert_eq!((sweep.outcome.elected, sweep.outcome.has_more), (3, true));
+    simulation.apply(sweep);
+    let sweep = decide_preferred_leaders(simulation.cluster(), &Connectivity::default(), 3);
+    assert_eq!((sweep.outcome.elected, sweep.outcome.has_more), (2, false));
+    simulation.apply(sweep);
     assert_eq!(simulation.leaderships().get(&1), Some(&5));
 }
 
@@ -457,7 +457,7 @@ fn controlled_shutdown_waits_until_peers_have_seen_new_leaders() {
         let mut stop = simulation.heartbeat_request(broker);
         stop.wants_shutdown = true;
         assert_eq!(
-            simulation.heartbeat(&stop, alive()).state,
+            simulation.heartbeat(&stop, all_caught_up()).state,
             BrokerState::ControlledShutdown
         );
     }
@@ -476,7 +476,7 @@ fn controlled_shutdown_waits_until_peers_have_seen_new_leaders() {
     );
     let unknown = Liveness {
         shutdown_offset: None,
-        ..alive()
+        ..all_caught_up()
     };
     assert_eq!(
         simulation.heartbeat(&stop, unknown).state,
@@ -495,9 +495,9 @@ fn controlled_shutdown_waits_until_peers_have_seen_new_leaders() {
             .is_some_and(|broker| broker.fenced)
     );
     // The broker stays fenced until it registers again.
-    let beat = simulation.heartbeat_request(1);
+    let heartbeat = simulation.heartbeat_request(1);
     assert_eq!(
-        simulation.heartbeat(&beat, alive()).state,
+        simulation.heartbeat(&heartbeat, all_caught_up()).state,
         BrokerState::Fenced
     );
     simulation.restart_cleanly(1);
@@ -510,7 +510,11 @@ fn broker_without_leaderships_shuts_down_immediately() {
     simulation.create_topic("t", &[1, 2], 1);
     let mut stop = simulation.heartbeat_request(2);
     stop.wants_shutdown = true;
-    assert!(simulation.heartbeat(&stop, alive()).should_shut_down());
+    assert!(
+        simulation
+            .heartbeat(&stop, all_caught_up())
+            .should_shut_down()
+    );
     assert_eq!(simulation.state("t"), "leader 1 in sync [1] eligible []");
 }
 
@@ -523,26 +527,30 @@ fn broker_stays_fenced_until_caught_up_and_ready() {
         .broker(id(1))
         .expect("registered")
         .registered_at;
-    let mut beat = simulation.heartbeat_request(1);
-    beat.metadata_offset = Offset(registered_at.0 - 1);
-    let outcome = simulation.heartbeat(&beat, alive());
+    let mut heartbeat = simulation.heartbeat_request(1);
+    heartbeat.metadata_offset = Offset(registered_at.0 - 1);
+    let outcome = simulation.heartbeat(&heartbeat, all_caught_up());
     assert!(outcome.is_fenced() && !outcome.is_caught_up);
-    beat.metadata_offset = registered_at;
-    beat.wants_fence = true;
-    assert!(simulation.heartbeat(&beat, alive()).is_fenced());
-    beat.wants_fence = false;
+    heartbeat.metadata_offset = registered_at;
+    heartbeat.wants_fence = true;
+    assert!(
+        simulation
+            .heartbeat(&heartbeat, all_caught_up())
+            .is_fenced()
+    );
+    heartbeat.wants_fence = false;
     assert!(
         simulation
             .heartbeat(
-                &beat,
+                &heartbeat,
                 Liveness {
                     may_unfence: false,
-                    ..alive()
+                    ..all_caught_up()
                 }
             )
             .is_fenced()
     );
-    let outcome = simulation.heartbeat(&beat, alive());
+    let outcome = simulation.heartbeat(&heartbeat, all_caught_up());
     assert!(!outcome.is_fenced() && outcome.is_caught_up);
 }
 
@@ -556,7 +564,7 @@ fn directory_failure_affects_only_its_replicas() {
     simulation.unfence(2);
     simulation.create_topic("a", &[2, 1], 1);
     simulation.create_topic("b", &[2, 1], 1);
-    let places =
+    let assignments =
         [("a", good), ("b", bad)].map(|(topic, directory)| controller_core::DirectoryAssignment {
             directory,
             topic: simulation.image.topic(topic).expect("it exists").id,
@@ -567,7 +575,7 @@ fn directory_failure_affects_only_its_replicas() {
         simulation.cluster(),
         id(2),
         epoch,
-        &places,
+        &assignments,
     );
     assert!(
         simulation
@@ -576,9 +584,9 @@ fn directory_failure_affects_only_its_replicas() {
             .all(Result::is_ok)
     );
     assert_eq!(simulation.partition("b").directory(id(2)), Some(bad));
-    let mut beat = simulation.heartbeat_request(2);
-    beat.offline_log_dirs = vec![bad];
-    simulation.heartbeat(&beat, alive());
+    let mut heartbeat = simulation.heartbeat_request(2);
+    heartbeat.offline_log_dirs = vec![bad];
+    simulation.heartbeat(&heartbeat, all_caught_up());
     assert_eq!(simulation.state("a"), "leader 2 in sync [2,1] eligible []");
     assert_eq!(simulation.state("b"), "leader 1 in sync [1] eligible []");
     assert_eq!(
@@ -587,7 +595,7 @@ fn directory_failure_affects_only_its_replicas() {
     );
     // Reporting the same failure again writes no records.
     let before = simulation.next_offset;
-    simulation.heartbeat(&beat, alive());
+    simulation.heartbeat(&heartbeat, all_caught_up());
     assert_eq!(simulation.next_offset, before);
 }
 
@@ -604,12 +612,11 @@ fn with_two_directories(
     simulation.register(&request);
     simulation.unfence(broker);
     simulation.create_topic("t", replicas, min);
-    assign(simulation, broker, bad);
+    assign_directory(simulation, broker, bad);
     (good, bad)
 }
 
-// RENAME assign assign_directory
-fn assign(simulation: &mut Simulation, broker: i32, directory: Uuid) {
+fn assign_directory(simulation: &mut Simulation, broker: i32, directory: Uuid) {
     let assignment = controller_core::DirectoryAssignment {
         directory,
         topic: simulation.image.topic("t").expect("it exists").id,
@@ -622,8 +629,8 @@ fn assign(simulation: &mut Simulation, broker: i32, directory: Uuid) {
         epoch,
         &[assignment],
     );
-    let answers = simulation.apply(decision.expect("its epoch"));
-    assert!(answers.iter().all(Result::is_ok));
+    let results = simulation.apply(decision.expect("its epoch"));
+    assert!(results.iter().all(Result::is_ok));
 }
 
 #[test]
@@ -632,9 +639,9 @@ fn last_replica_leads_again_once_its_directory_is_reported() {
     let (_, real) = with_two_directories(&mut simulation, 2, &[2, 1], 2);
     simulation.fence(&[1]);
     assert_eq!(simulation.state("t"), "leader 2 in sync [2] eligible [1]");
-    assign(&mut simulation, 2, metadata::LOST_DIRECTORY);
+    assign_directory(&mut simulation, 2, metadata::LOST_DIRECTORY);
     assert_eq!(simulation.state("t"), "leader -1 in sync [] eligible [1,2]");
-    assign(&mut simulation, 2, real);
+    assign_directory(&mut simulation, 2, real);
     assert_eq!(simulation.state("t"), "leader 2 in sync [2] eligible [1]");
 }
 
@@ -644,9 +651,9 @@ fn leader_in_failed_directory_does_not_join_elr() {
     let (_, bad) = with_two_directories(&mut simulation, 2, &[2, 1], 2);
     simulation.fence(&[1]);
     assert_eq!(simulation.state("t"), "leader 2 in sync [2] eligible [1]");
-    let mut beat = simulation.heartbeat_request(2);
-    beat.offline_log_dirs = vec![bad];
-    simulation.heartbeat(&beat, alive());
+    let mut heartbeat = simulation.heartbeat_request(2);
+    heartbeat.offline_log_dirs = vec![bad];
+    simulation.heartbeat(&heartbeat, all_caught_up());
     assert_eq!(simulation.state("t"), "leader -1 in sync [] eligible [1]");
     simulation.restart_cleanly(1);
     assert_eq!(simulation.state("t"), "leader 1 in sync [1] eligible []");
@@ -660,9 +667,9 @@ fn directory_failure_removes_replica_from_elr() {
     simulation.fence(&[2]);
     assert_eq!(simulation.state("t"), "leader 1 in sync [1] eligible [2]");
     assert_eq!(simulation.epoch(2), epoch);
-    let mut beat = simulation.heartbeat_request(2);
-    beat.offline_log_dirs = vec![bad];
-    simulation.heartbeat(&beat, alive());
+    let mut heartbeat = simulation.heartbeat_request(2);
+    heartbeat.offline_log_dirs = vec![bad];
+    simulation.heartbeat(&heartbeat, all_caught_up());
     assert_eq!(simulation.state("t"), "leader 1 in sync [1] eligible []");
 }
 
@@ -678,7 +685,7 @@ fn replica_recreated_in_another_directory_leaves_elr() {
     request.log_dirs = vec![good];
     simulation.register(&request);
     assert_eq!(simulation.state("t"), "leader 1 in sync [1] eligible [2]");
-    assign(&mut simulation, 2, good);
+    assign_directory(&mut simulation, 2, good);
     assert_eq!(simulation.state("t"), "leader 1 in sync [1] eligible []");
 }
 
@@ -708,7 +715,7 @@ fn disable_eligible_leaders(simulation: &mut Simulation) {
 
 #[test]
 fn elr_member_is_elected_if_elr_is_disabled_while_isr_is_empty() {
-    for (returns, leads) in [(&[3, 2][..], 3), (&[1, 2], 2)] {
+    for (restart_order, expected_leader) in [(&[3, 2][..], 3), (&[1, 2], 2)] {
         let mut simulation = Simulation::with_brokers(3);
         simulation.create_topic("t", &[1, 2, 3], 2);
         simulation.fence(&[1]);
@@ -716,10 +723,10 @@ fn elr_member_is_elected_if_elr_is_disabled_while_isr_is_empty() {
         simulation.fence(&[3]);
         assert_eq!(simulation.state("t"), "leader -1 in sync [] eligible [2,3]");
         disable_eligible_leaders(&mut simulation);
-        for &broker in returns {
+        for &broker in restart_order {
             simulation.restart_cleanly(broker);
         }
-        let state = format!("leader {leads} in sync [{leads}] eligible []");
+        let state = format!("leader {expected_leader} in sync [{expected_leader}] eligible []");
         assert_eq!(simulation.state("t"), state);
     }
 }
@@ -737,14 +744,3 @@ fn without_elr_last_isr_member_stays_and_leads_again() {
     simulation.restart_cleanly(1);
     assert_eq!(simulation.state("t"), "leader 1 in sync [1] eligible []");
 }
-// RENAME all terms context
-// RENAME all why reason
-// RENAME all refused rejected
-// RENAME all these partitions
-// RENAME all answer result
-// RENAME all answers results
-// RENAME all beat heartbeat
-// RENAME all places assignments
-// RENAME all swept sweep
-// RENAME all returns restart_order
-// RENAME all leads expected_leader

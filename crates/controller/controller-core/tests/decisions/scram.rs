@@ -22,8 +22,8 @@ fn user_listed_twice_gets_error_of_first_failed_change() {
     let mut simulation = Simulation::fresh();
     let mut alter = |alterations: &[ScramAlteration]| {
         let decision = decide_alter_scram_credentials(simulation.cluster(), alterations);
-        let mut answers = simulation.apply(decision);
-        answers.remove("alice").expect("a result")
+        let mut results = simulation.apply(decision);
+        results.remove("alice").expect("a result")
     };
     let (remove, store) = (alteration(1, None), alteration(2, Some(4096)));
     let unknown = alter(&[remove.clone(), store.clone()]);
@@ -32,4 +32,3 @@ fn user_listed_twice_gets_error_of_first_failed_change() {
     let twice = alter(&[store.clone(), store.clone(), remove]);
     assert_eq!(twice, Err(AlterScramError::DuplicateUser));
 }
-// RENAME all answers results

@@ -7,7 +7,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::cluster::{Random, Simulation, alive, id};
+use crate::cluster::{Random, Simulation, all_caught_up, id};
 use controller_core::{
     AlterOptions, ConfigAlteration, ConfigOperation, Connectivity, ElectionType, NewPartitions,
     NewTopic, PartitionsToElect, ReassignmentTarget, decide_alter_reassignments,
@@ -21,15 +21,13 @@ const BROKERS: i32 = 5;
 const STEPS: usize = 250;
 const SEEDS: u64 = 80;
 
-// RENAME Key PartitionKey
-type Key = (Uuid, PartitionIndex);
+type PartitionKey = (Uuid, PartitionIndex);
 
 struct History {
     simulation: Simulation,
     random: Random,
     /// The replicas of each partition that hold every committed record.
-    // RENAME holders complete_replicas
-    holders: BTreeMap<Key, BTreeSet<BrokerId>>,
+    complete_replicas: BTreeMap<PartitionKey, BTreeSet<BrokerId>>,
     /// Number of unclean elections.
     unclean: usize,
     elected_from_eligible: usize,
@@ -38,7 +36,7 @@ struct History {
 }
 
 impl History {
-    fn partitions(&self) -> Vec<(String, Key, PartitionRegistration)> {
+    fn partitions(&self) -> Vec<(String, PartitionKey, PartitionRegistration)> {
         let topics = self.simulation.image.topics().iter();
         topics
             .flat_map(|topic| {
@@ -64,7 +62,7 @@ impl History {
         step(&mut self.simulation, &mut self.random);
         for (name, key, after) in self.partitions() {
             let Some(before) = before.get(&key) else {
-                self.holders
+                self.complete_replicas
                     .insert(key, after.replicas.iter().copied().collect());
                 continue;
             };
@@ -79,23 +77,27 @@ impl History {
                     // After an unclean election, the new leader's log defines what is committed. A
                     // broker that lost its data does not count as complete, even if it lost the
                     // data in the same decision.
-                    let holders = self.holders.get(&key).expect("every partition is known");
+                    let holders = self
+                        .complete_replicas
+                        .get(&key)
+                        .expect("every partition is known");
                     let mut members = before.in_sync.iter().chain(&before.eligible_leaders);
-                    let nobody_held_it = !members.any(|member| holders.contains(member));
-                    let led_last =
-                        nobody_held_it && before.last_known_eligible_leaders == [after.leader];
+                    let no_complete_member = !members.any(|member| holders.contains(member));
+                    let was_last_leader =
+                        no_complete_member && before.last_known_eligible_leaders == [after.leader];
                     assert!(
-                        led_last || self.allows_unclean(&name),
+                        was_last_leader || self.allows_unclean(&name),
                         "{name}: {before:?} -> {after:?}"
                     );
-                    self.holders.insert(key, BTreeSet::from([after.leader]));
+                    self.complete_replicas
+                        .insert(key, BTreeSet::from([after.leader]));
                     self.unclean += 1;
                 }
                 self.elected_from_eligible +=
                     usize::from(before.eligible_leaders.contains(&after.leader));
             }
         }
-        self.check_holders();
+        self.check_complete_replicas();
     }
 
     fn allows_unclean(&self, topic: &str) -> bool {
@@ -107,10 +109,12 @@ impl History {
         config.is_some_and(|value| &**value == "true")
     }
 
-    // RENAME check_holders check_complete_replicas
-    fn check_holders(&self) {
+    fn check_complete_replicas(&self) {
         for (name, key, partition) in self.partitions() {
-            let holders = self.holders.get(&key).expect("every partition is known");
+            let holders = self
+                .complete_replicas
+                .get(&key)
+                .expect("every partition is known");
             for member in partition.in_sync.iter().chain(&partition.eligible_leaders) {
                 assert!(
                     holders.contains(member),
@@ -130,13 +134,13 @@ impl History {
                 .topic(&name)
                 .expect("it exists")
                 .clone();
-            let enough = self
+            let min_isr = self
                 .simulation
                 .min_isr(&topic)
                 .min(partition.replicas.len());
-            if partition.has_leader() && partition.in_sync.len() >= enough && self.random.one_in(2)
+            if partition.has_leader() && partition.in_sync.len() >= min_isr && self.random.one_in(2)
             {
-                self.holders
+                self.complete_replicas
                     .insert(key, partition.in_sync.iter().copied().collect());
                 self.commits += 1;
             }
@@ -145,12 +149,12 @@ impl History {
 
     /// Lets a random leader propose a random new ISR.
     fn propose(&mut self) {
-        let led: Vec<_> = self
+        let with_leader: Vec<_> = self
             .partitions()
             .into_iter()
             .filter(|(_, _, partition)| partition.has_leader())
             .collect();
-        let Some((name, key, partition)) = self.random.pick(&led).cloned() else {
+        let Some((name, key, partition)) = self.random.pick(&with_leader).cloned() else {
             return;
         };
         let mut set = vec![partition.leader];
@@ -160,7 +164,10 @@ impl History {
                 && !self.random.one_in(3)
             {
                 // The replica is in sync or has caught up with the leader, which holds everything.
-                self.holders.get_mut(&key).expect("known").insert(replica);
+                self.complete_replicas
+                    .get_mut(&key)
+                    .expect("known")
+                    .insert(replica);
                 set.push(replica);
             }
         }
@@ -182,32 +189,31 @@ impl History {
                 epoch(leader),
                 &[proposal],
             );
-            let answer = simulation
+            let result = simulation
                 .apply(decision.expect("its epoch"))
                 .pop()
                 .expect("one result");
             assert!(
                 matches!(
-                    answer,
+                    result,
                     Ok(_) | Err(controller_core::AlterPartitionError::NewLeaderElected { .. })
                 ),
-                "{name}: {answer:?}"
+                "{name}: {result:?}"
             );
         });
     }
 
-    // RENAME broker_event random_broker_event
-    fn broker_event(&mut self) {
+    fn random_broker_event(&mut self) {
         let broker = i32::try_from(self.random.below(BROKERS as usize)).expect("small") + 1;
         let registered = self.simulation.image.broker(id(broker)).cloned();
-        let lost = |holders: &mut BTreeMap<Key, BTreeSet<BrokerId>>| {
+        let lost = |holders: &mut BTreeMap<PartitionKey, BTreeSet<BrokerId>>| {
             holders.values_mut().for_each(|holders| {
                 holders.remove(&id(broker));
             });
         };
         match (registered, self.random.below(6)) {
             (None, _) => {
-                lost(&mut self.holders);
+                lost(&mut self.complete_replicas);
                 self.step(|simulation, _| {
                     simulation.start(broker, None);
                 });
@@ -215,24 +221,24 @@ impl History {
                     simulation.unfence(broker);
                 });
             }
-            (Some(known), 0 | 1) if !known.fenced => self.step(|simulation, dice| {
-                let other = i32::try_from(dice.below(BROKERS as usize)).expect("small") + 1;
-                simulation.fence(&if dice.one_in(4) {
+            (Some(registration), 0 | 1) if !registration.fenced => self.step(|simulation, rng| {
+                let other = i32::try_from(rng.below(BROKERS as usize)).expect("small") + 1;
+                simulation.fence(&if rng.one_in(4) {
                     vec![broker, other]
                 } else {
                     vec![broker]
                 });
             }),
-            (Some(known), 2) if !known.fenced => self.step(|simulation, _| {
+            (Some(registration), 2) if !registration.fenced => self.step(|simulation, _| {
                 let mut stop = simulation.heartbeat_request(broker);
                 stop.wants_shutdown = true;
-                simulation.heartbeat(&stop, alive());
+                simulation.heartbeat(&stop, all_caught_up());
             }),
             (Some(_), 3) => {
                 // The broker loses its unflushed data. The controller learns this only when it
                 // registers.
                 self.step(|simulation, _| simulation.fence(&[broker]));
-                lost(&mut self.holders);
+                lost(&mut self.complete_replicas);
                 self.step(|simulation, _| {
                     simulation.start(broker, None);
                 });
@@ -252,8 +258,7 @@ impl History {
         }
     }
 
-    // RENAME topic_event random_topic_event
-    fn topic_event(&mut self) {
+    fn random_topic_event(&mut self) {
         let names: Vec<_> = self
             .simulation
             .image
@@ -262,36 +267,36 @@ impl History {
             .map(|topic| topic.name.to_string())
             .collect();
         match self.random.below(5) {
-            0 if names.len() < 6 => self.step(|simulation, dice| {
+            0 if names.len() < 6 => self.step(|simulation, rng| {
                 let topic = NewTopic {
-                    name: format!("t{}", dice.below(8)),
+                    name: format!("t{}", rng.below(8)),
                     id: simulation.topic_id(),
-                    partition_count: Some(i32::try_from(dice.below(4)).expect("small") + 1),
-                    replication_factor: Some(i16::try_from(dice.below(4)).expect("small") + 1),
+                    partition_count: Some(i32::try_from(rng.below(4)).expect("small") + 1),
+                    replication_factor: Some(i16::try_from(rng.below(4)).expect("small") + 1),
                     configs: vec![(
                         "unclean.leader.election.enable".into(),
-                        Some(dice.one_in(4).to_string()),
+                        Some(rng.one_in(4).to_string()),
                     )],
-                    seed: dice.next(),
+                    seed: rng.next(),
                     ..NewTopic::default()
                 };
                 let decision = decide_create_topics(simulation.cluster(), &[topic], false);
                 simulation.apply(decision);
             }),
-            1 if self.random.one_in(5) => self.step(|simulation, dice| {
-                let doomed = dice
+            1 if self.random.one_in(5) => self.step(|simulation, rng| {
+                let deleted = rng
                     .pick(&names)
                     .and_then(|name| simulation.image.topic(name))
                     .map(|topic| topic.id);
-                let decision = decide_delete_topics(simulation.cluster(), doomed.as_slice());
+                let decision = decide_delete_topics(simulation.cluster(), deleted.as_slice());
                 simulation.apply(decision);
             }),
-            2 => self.step(|simulation, dice| {
-                let Some(topic) = dice.pick(&names).cloned() else {
+            2 => self.step(|simulation, rng| {
+                let Some(topic) = rng.pick(&names).cloned() else {
                     return;
                 };
-                let minimum = Some((dice.below(4) + 1).to_string());
-                let resource = if dice.one_in(3) {
+                let minimum = Some((rng.below(4) + 1).to_string());
+                let resource = if rng.one_in(3) {
                     ConfigResource::all_brokers()
                 } else {
                     ConfigResource::topic(&topic)
@@ -309,10 +314,10 @@ impl History {
                 simulation
                     .apply(decision)
                     .into_iter()
-                    .for_each(|answer| answer.expect("it may be set"));
+                    .for_each(|result| result.expect("it may be set"));
             }),
-            3 if self.random.one_in(4) => self.step(|simulation, dice| {
-                let Some(topic) = dice.pick(&names).cloned() else {
+            3 if self.random.one_in(4) => self.step(|simulation, rng| {
+                let Some(topic) = rng.pick(&names).cloned() else {
                     return;
                 };
                 let count = i32::try_from(
@@ -326,14 +331,14 @@ impl History {
                 let more = NewPartitions {
                     topic,
                     count,
-                    seed: dice.next(),
+                    seed: rng.next(),
                     ..NewPartitions::default()
                 };
                 let decision = decide_create_partitions(simulation.cluster(), &[more], false);
                 simulation.apply(decision);
             }),
-            _ => self.step(|simulation, dice| {
-                let decision = match dice.below(4) {
+            _ => self.step(|simulation, rng| {
+                let decision = match rng.below(4) {
                     0 => {
                         decide_preferred_leaders(simulation.cluster(), &Connectivity::default(), 3)
                     }
@@ -360,11 +365,11 @@ impl History {
         let Some((topic, key, _)) = self.random.pick(&partitions).cloned() else {
             return;
         };
-        self.step(|simulation, dice| {
+        self.step(|simulation, rng| {
             let mut brokers: Vec<_> = simulation.image.brokers().keys().copied().collect();
-            dice.shuffle(&mut brokers);
-            brokers.truncate(dice.below(4) + 1);
-            let replicas = (!dice.one_in(3)).then_some(brokers);
+            rng.shuffle(&mut brokers);
+            brokers.truncate(rng.below(4) + 1);
+            let replicas = (!rng.one_in(3)).then_some(brokers);
             let target = ReassignmentTarget {
                 topic,
                 partition: key.1,
@@ -379,11 +384,11 @@ impl History {
 fn run(seed: u64) -> History {
     let simulation = Simulation::with_brokers(BROKERS);
     let holders = BTreeMap::new();
-    let dice = Random(seed);
+    let rng = Random(seed);
     let mut history = History {
         simulation,
-        random: dice,
-        holders,
+        random: rng,
+        complete_replicas: holders,
         unclean: 0,
         elected_from_eligible: 0,
         commits: 0,
@@ -392,10 +397,10 @@ fn run(seed: u64) -> History {
     history.step(|simulation, _| simulation.create_topic("first", &[1, 2, 3], 2));
     for _ in 0..STEPS {
         match history.random.below(10) {
-            0..3 => history.broker_event(),
+            0..3 => history.random_broker_event(),
             3..6 => history.propose(),
             6 => history.reassign(),
-            7 => history.topic_event(),
+            7 => history.random_topic_event(),
             _ => history.commit(),
         }
     }
@@ -407,9 +412,9 @@ fn isr_and_elr_always_hold_all_committed_records() {
     let (mut unclean, mut elected_from_eligible, mut commits, mut reassigned) = (0, 0, 0, 0);
     for seed in 0..SEEDS {
         let outcome = std::panic::catch_unwind(|| run(seed));
-        let history = outcome.unwrap_or_else(|problem| {
+        let history = outcome.unwrap_or_else(|payload| {
             eprintln!("seed {seed}");
-            std::panic::resume_unwind(problem)
+            std::panic::resume_unwind(payload)
         });
         unclean += history.unclean;
         elected_from_eligible += history.elected_from_eligible;
@@ -449,21 +454,12 @@ fn partitions_with_isr_or_elr_get_leader_when_all_brokers_return() {
             });
         }
         for (name, key, partition) in history.partitions() {
-            let somebody = !partition.eligible_leaders.is_empty() || !partition.in_sync.is_empty();
+            let has_candidate =
+                !partition.eligible_leaders.is_empty() || !partition.in_sync.is_empty();
             assert!(
-                partition.has_leader() || !somebody,
+                partition.has_leader() || !has_candidate,
                 "seed {seed}: {name} {key:?}: {partition:?}"
             );
         }
     }
 }
-// RENAME all dice rng
-// RENAME all answer result
-// RENAME all nobody_held_it no_complete_member
-// RENAME all led_last was_last_leader
-// RENAME all led with_leader
-// RENAME all known registration
-// RENAME all doomed deleted
-// RENAME all somebody has_candidate
-// RENAME all problem payload
-// RENAME all enough min_isr

@@ -91,7 +91,7 @@ fn min_isr_defaults_to_2_only_with_three_replicas_and_no_override() {
     let file = new_topic(&mut simulation, "file", 1, 3);
     assert_eq!(minimum(create(&mut simulation, file)), None);
     simulation.settings.min_in_sync_replicas = None;
-    set(
+    set_config(
         &mut simulation,
         ConfigResource::all_brokers(),
         "min.insync.replicas",
@@ -106,7 +106,7 @@ fn min_isr_defaults_to_2_only_with_three_replicas_and_no_override() {
 fn names_counts_and_assignments_are_validated_per_topic() {
     let mut simulation = Simulation::with_brokers(2);
     simulation.create_topic("a.b", &[1], 1);
-    let mut refused = |change: &dyn Fn(&mut NewTopic)| {
+    let mut rejection = |change: &dyn Fn(&mut NewTopic)| {
         let mut topic = new_topic(&mut simulation, "new", 1, 1);
         change(&mut topic);
         let decision = decide_create_topics(simulation.cluster(), &[topic], false);
@@ -124,32 +124,32 @@ fn names_counts_and_assignments_are_validated_per_topic() {
             .map(|(index, replicas)| (PartitionIndex(*index), ids(replicas)))
             .collect()
     };
-    let by_hand = |topic: &mut NewTopic, assignments: &[(i32, &[i32])]| {
+    let assign_manually = |topic: &mut NewTopic, assignments: &[(i32, &[i32])]| {
         (topic.partition_count, topic.replication_factor) = (None, None);
         topic.assignments = manual(assignments);
     };
     assert!(matches!(
-        refused(&|topic| topic.name = "no spaces".into()),
+        rejection(&|topic| topic.name = "no spaces".into()),
         CreateTopicError::InvalidName(_)
     ));
     assert!(matches!(
-        refused(&|topic| topic.name = "a.b".into()),
+        rejection(&|topic| topic.name = "a.b".into()),
         CreateTopicError::AlreadyExists(_)
     ));
     assert!(matches!(
-        refused(&|topic| topic.name = "a_b".into()),
+        rejection(&|topic| topic.name = "a_b".into()),
         CreateTopicError::NameCollides { .. }
     ));
     assert_eq!(
-        refused(&|topic| topic.partition_count = Some(0)),
+        rejection(&|topic| topic.partition_count = Some(0)),
         CreateTopicError::InvalidPartitionCount(0)
     );
     assert_eq!(
-        refused(&|topic| topic.replication_factor = Some(-2)),
+        rejection(&|topic| topic.replication_factor = Some(-2)),
         CreateTopicError::InvalidReplicationFactor(-2)
     );
     assert_eq!(
-        refused(&|topic| topic.replication_factor = Some(3)),
+        rejection(&|topic| topic.replication_factor = Some(3)),
         CreateTopicError::CannotPlace {
             factor: 3,
             reason: PlacementError::TooFewBrokers {
@@ -159,35 +159,35 @@ fn names_counts_and_assignments_are_validated_per_topic() {
         }
     );
     assert_eq!(
-        refused(&|topic| topic.partition_count = Some(10_001)),
+        rejection(&|topic| topic.partition_count = Some(10_001)),
         CreateTopicError::TooManyPartitions(10_001)
     );
     assert_eq!(
-        refused(&|topic| topic.partition_count = Some(i32::MAX)),
+        rejection(&|topic| topic.partition_count = Some(i32::MAX)),
         CreateTopicError::TooManyPartitions(i32::MAX as usize)
     );
     assert!(matches!(
-        refused(&|topic| topic.configs = vec![("no.such".into(), Some("1".into()))]),
+        rejection(&|topic| topic.configs = vec![("no.such".into(), Some("1".into()))]),
         CreateTopicError::InvalidConfig(_)
     ));
     assert!(matches!(
-        refused(&|topic| topic.configs = vec![("retention.ms".into(), None)]),
+        rejection(&|topic| topic.configs = vec![("retention.ms".into(), None)]),
         CreateTopicError::NullConfig(_)
     ));
     assert!(matches!(
-        refused(&|topic| topic.assignments = manual(&[(0, &[1])])),
+        rejection(&|topic| topic.assignments = manual(&[(0, &[1])])),
         CreateTopicError::AssignmentWithCount(_)
     ));
     assert_eq!(
-        refused(&|topic| by_hand(topic, &[(0, &[1]), (2, &[1])])),
+        rejection(&|topic| assign_manually(topic, &[(0, &[1]), (2, &[1])])),
         CreateTopicError::PartitionsNotConsecutive
     );
     assert_eq!(
-        refused(&|topic| by_hand(topic, &[(0, &[1]), (0, &[2])])),
+        rejection(&|topic| assign_manually(topic, &[(0, &[1]), (0, &[2])])),
         CreateTopicError::DuplicatePartition(PartitionIndex(0))
     );
     assert_eq!(
-        refused(&|topic| by_hand(topic, &[(0, &[1]), (1, &[1, 2])])),
+        rejection(&|topic| assign_manually(topic, &[(0, &[1]), (1, &[1, 2])])),
         CreateTopicError::InvalidAssignment(AssignmentError::InconsistentReplicationFactor {
             given: 2,
             others: 1
@@ -195,7 +195,7 @@ fn names_counts_and_assignments_are_validated_per_topic() {
     );
     simulation.fence(&[2]);
     let mut fenced = new_topic(&mut simulation, "new", 1, 1);
-    by_hand(&mut fenced, &[(0, &[2])]);
+    assign_manually(&mut fenced, &[(0, &[2])]);
     assert_eq!(
         create(&mut simulation, fenced),
         Err(CreateTopicError::AssignedBrokersFenced(PartitionIndex(0)))
@@ -208,11 +208,11 @@ fn names_counts_and_assignments_are_validated_per_topic() {
     let decision = decide_create_topics(simulation.cluster(), &twice, false);
     let created: Vec<_> = decision.outcome.iter().map(Result::is_ok).collect();
     assert_eq!(created, [false, false, true]);
-    let alike = [
+    let colliding = [
         new_topic(&mut simulation, "x.y", 1, 1),
         new_topic(&mut simulation, "x_y", 1, 1),
     ];
-    let decision = decide_create_topics(simulation.cluster(), &alike, false);
+    let decision = decide_create_topics(simulation.cluster(), &colliding, false);
     let created: Vec<_> = decision.outcome.iter().map(Result::is_ok).collect();
     assert_eq!(created, [true, false]);
 }
@@ -223,7 +223,7 @@ fn replicas_and_leaders_are_spread_evenly_over_brokers() {
     let topic = new_topic(&mut simulation, "t", 50, 3);
     create(&mut simulation, topic).expect("created");
     assert!(
-        simulation.leaderships().values().all(|&led| led == 10),
+        simulation.leaderships().values().all(|&count| count == 10),
         "{:?}",
         simulation.leaderships()
     );
@@ -260,7 +260,7 @@ fn placement_spans_all_racks_and_balances_leaders() {
     }
     assert_eq!(simulation.leaderships().len(), 9);
     assert!(
-        simulation.leaderships().values().all(|&led| led == 3),
+        simulation.leaderships().values().all(|&count| count == 3),
         "{:?}",
         simulation.leaderships()
     );
@@ -302,8 +302,8 @@ fn partition_count_can_only_increase() {
         assignments: assignments.map(|list| list.iter().map(|replicas| ids(replicas)).collect()),
         seed: 1,
     };
-    let mut add = |wanted: NewPartitions| {
-        let decision = decide_create_partitions(simulation.cluster(), &[wanted], false);
+    let mut add = |request: NewPartitions| {
+        let decision = decide_create_partitions(simulation.cluster(), &[request], false);
         simulation.apply(decision).pop().expect("one result")
     };
     assert_eq!(
@@ -346,21 +346,20 @@ fn topic_deletion_removes_config_and_frees_name() {
     simulation.create_topic("t", &[1], 1);
     let old = simulation.image.topic("t").expect("it exists").id;
     let decision = decide_delete_topics(simulation.cluster(), &[old, old]);
-    let answers = simulation.apply(decision);
-    assert!(matches!(answers.as_slice(), [Ok(_), Err(_)]));
+    let results = simulation.apply(decision);
+    assert!(matches!(results.as_slice(), [Ok(_), Err(_)]));
     assert!(simulation.image.topic("t").is_none() && simulation.image.topic_config("t").is_none());
     simulation.create_topic("t", &[1], 1);
     assert_ne!(simulation.image.topic("t").expect("it exists").id, old);
 }
 
-// RENAME set set_config
-fn set(
+fn set_config(
     simulation: &mut Simulation,
     resource: ConfigResource,
     key: &str,
     value: &str,
 ) -> Result<(), AlterConfigError> {
-    alter(
+    alter_config(
         simulation,
         resource,
         key,
@@ -368,8 +367,7 @@ fn set(
     )
 }
 
-// RENAME alter alter_config
-fn alter(
+fn alter_config(
     simulation: &mut Simulation,
     resource: ConfigResource,
     key: &str,
@@ -399,9 +397,9 @@ fn incremental_alter_sets_deletes_appends_and_subtracts() {
             .and_then(|config| config.get(key))
             .map(ToString::to_string)
     };
-    set(&mut simulation, topic.clone(), "retention.ms", "5").expect("set");
+    set_config(&mut simulation, topic.clone(), "retention.ms", "5").expect("set");
     assert_eq!(value(&simulation, "retention.ms").as_deref(), Some("5"));
-    alter(
+    alter_config(
         &mut simulation,
         topic.clone(),
         "retention.ms",
@@ -409,7 +407,7 @@ fn incremental_alter_sets_deletes_appends_and_subtracts() {
     )
     .expect("deleted");
     assert_eq!(value(&simulation, "retention.ms"), None);
-    alter(
+    alter_config(
         &mut simulation,
         topic.clone(),
         "cleanup.policy",
@@ -420,7 +418,7 @@ fn incremental_alter_sets_deletes_appends_and_subtracts() {
         value(&simulation, "cleanup.policy").as_deref(),
         Some("delete,compact")
     );
-    alter(
+    alter_config(
         &mut simulation,
         topic.clone(),
         "cleanup.policy",
@@ -433,27 +431,27 @@ fn incremental_alter_sets_deletes_appends_and_subtracts() {
     );
     // An unchanged value writes no record.
     let before = simulation.next_offset;
-    set(&mut simulation, topic.clone(), "cleanup.policy", "compact").expect("the same");
+    set_config(&mut simulation, topic.clone(), "cleanup.policy", "compact").expect("the same");
     assert_eq!(simulation.next_offset, before);
     let append = ConfigOperation::Append("1".into());
     assert!(matches!(
-        alter(&mut simulation, topic.clone(), "retention.ms", append),
+        alter_config(&mut simulation, topic.clone(), "retention.ms", append),
         Err(AlterConfigError::NotAList(_))
     ));
     assert!(matches!(
-        set(&mut simulation, topic.clone(), "retention.ms", "x"),
+        set_config(&mut simulation, topic.clone(), "retention.ms", "x"),
         Err(AlterConfigError::Invalid(_))
     ));
     assert!(matches!(
-        set(&mut simulation, topic.clone(), "no.such", "x"),
+        set_config(&mut simulation, topic.clone(), "no.such", "x"),
         Err(AlterConfigError::Invalid(_))
     ));
     let null = ConfigOperation::Set(None);
     assert!(matches!(
-        alter(&mut simulation, topic, "retention.ms", null),
+        alter_config(&mut simulation, topic, "retention.ms", null),
         Err(AlterConfigError::NullValue(_))
     ));
-    let gone = set(
+    let gone = set_config(
         &mut simulation,
         ConfigResource::topic("gone"),
         "retention.ms",
@@ -462,7 +460,7 @@ fn incremental_alter_sets_deletes_appends_and_subtracts() {
     assert!(matches!(gone, Err(AlterConfigError::UnknownTopic(_))));
     let odd = ConfigResource::new(metadata::ConfigResourceType::BROKER, "x");
     assert!(matches!(
-        set(&mut simulation, odd, "log.cleaner.threads", "1"),
+        set_config(&mut simulation, odd, "log.cleaner.threads", "1"),
         Err(AlterConfigError::NotABrokerId(_))
     ));
 }
@@ -507,9 +505,9 @@ fn alter_configs_replaces_whole_configuration() {
 fn min_isr_changes_are_restricted_and_update_elr() {
     let mut simulation = Simulation::with_brokers(3);
     let key = "min.insync.replicas";
-    let one = set(&mut simulation, ConfigResource::broker(id(1)), key, "2");
+    let one = set_config(&mut simulation, ConfigResource::broker(id(1)), key, "2");
     assert_eq!(one, Err(AlterConfigError::BrokerLevelMinIsr));
-    let gone = alter(
+    let gone = alter_config(
         &mut simulation,
         ConfigResource::all_brokers(),
         key,
@@ -521,13 +519,13 @@ fn min_isr_changes_are_restricted_and_update_elr() {
     simulation.create_topic("t", &[1, 2, 3], 2);
     simulation.alter_isr("t", &[1]);
     assert_eq!(simulation.state("t"), "leader 1 in sync [1] eligible [2,3]");
-    set(&mut simulation, ConfigResource::topic("t"), key, "3").expect("raised");
+    set_config(&mut simulation, ConfigResource::topic("t"), key, "3").expect("raised");
     assert_eq!(simulation.state("t"), "leader 1 in sync [1] eligible [2,3]");
-    set(&mut simulation, ConfigResource::topic("t"), key, "1").expect("lowered");
+    set_config(&mut simulation, ConfigResource::topic("t"), key, "1").expect("lowered");
     assert_eq!(simulation.state("t"), "leader 1 in sync [1] eligible []");
     // The cluster-wide default has the same effect on topics without an override.
-    set(&mut simulation, ConfigResource::all_brokers(), key, "2").expect("raised");
-    alter(
+    set_config(&mut simulation, ConfigResource::all_brokers(), key, "2").expect("raised");
+    alter_config(
         &mut simulation,
         ConfigResource::topic("t"),
         key,
@@ -537,7 +535,7 @@ fn min_isr_changes_are_restricted_and_update_elr() {
     simulation.alter_isr("t", &[1, 2]);
     simulation.alter_isr("t", &[1]);
     assert_eq!(simulation.state("t"), "leader 1 in sync [1] eligible [2]");
-    set(&mut simulation, ConfigResource::all_brokers(), key, "1").expect("lowered");
+    set_config(&mut simulation, ConfigResource::all_brokers(), key, "1").expect("lowered");
     assert_eq!(simulation.state("t"), "leader 1 in sync [1] eligible []");
 }
 
@@ -584,8 +582,8 @@ fn assignment_exceeding_store_limit_is_rejected() {
     let mut simulation = Simulation::with_brokers(3);
     simulation.settings.topic_bytes_max = Some(200);
     let topic = new_topic(&mut simulation, "t", 4, 3);
-    let made = decide_create_topics(simulation.cluster(), &[topic], false);
-    simulation.apply(made);
+    let created = decide_create_topics(simulation.cluster(), &[topic], false);
+    simulation.apply(created);
     let mut add = |count: i32| {
         let more = NewPartitions {
             topic: "t".into(),
@@ -597,19 +595,15 @@ fn assignment_exceeding_store_limit_is_rejected() {
     };
     // The first ten partitions take 12 bytes each, and later ones 13.
     assert_eq!(add(10), Ok(()));
-    let refused = add(17).expect_err("too large");
+    let rejection = add(17).expect_err("too large");
     let expected = CreatePartitionsError::TooLarge {
         partitions: 17,
         bytes: 211,
         limit: 200,
     };
-    assert_eq!(refused, expected);
-    assert!(refused.to_string().contains("jute.maxbuffer"), "{refused}");
+    assert_eq!(rejection, expected);
+    assert!(
+        rejection.to_string().contains("jute.maxbuffer"),
+        "{rejection}"
+    );
 }
-// RENAME all refused rejection
-// RENAME all by_hand assign_manually
-// RENAME all led count
-// RENAME all wanted request
-// RENAME all answers results
-// RENAME all made created
-// RENAME all alike colliding

@@ -1,6 +1,7 @@
 //! Authorization checks that run before a request is decoded, and DescribeAcls (29).
 //!
-//! Requests that run as jobs declare their permission in [`crate::job::Decide::NEEDS`] instead.
+//! Requests that run as jobs declare their permission in
+//! [`crate::job::Decide::REQUIRED_PERMISSION`] instead.
 
 use std::sync::Arc;
 
@@ -20,7 +21,7 @@ use protocol::messages::vote::VoteResponse;
 use protocol::{ApiKey, ErrorCode, Text};
 use types::Principal;
 
-use super::{IncomingRequest, read};
+use super::{IncomingRequest, decode_body};
 use crate::reply::ReplyTo;
 use crate::settings::ControllerStore;
 use crate::state::State;
@@ -128,24 +129,29 @@ fn error_reply(to: ReplyTo, error: ErrorCode) -> Reply {
 
 pub(super) fn describe_acls(state: &State, incoming: IncomingRequest<'_>) -> Reply {
     let to = incoming.to;
-    let request = match read::<DescribeAclsRequest>(incoming) {
+    let request = match decode_body::<DescribeAclsRequest>(incoming) {
         Ok(asked) => asked,
         Err(reply) => return reply,
     };
-    let refused = |error: ErrorCode, why: String| DescribeAclsResponse {
+    let error_response = |error: ErrorCode, message: String| DescribeAclsResponse {
         error_code: error.code(),
-        error_message: Some(why.into()),
+        error_message: Some(message.into()),
         ..DescribeAclsResponse::default()
     };
     if state.authorizer().is_none() {
-        let why = "No authorizer is configured.".to_owned();
-        return to.reply(&refused(ErrorCode::SecurityDisabled, why));
+        let message = "No authorizer is configured.".to_owned();
+        return to.reply(&error_response(ErrorCode::SecurityDisabled, message));
     }
     let pattern = (request.resource_type_filter, request.pattern_type_filter);
     let filter =
         match AclFilter::from_numbers(pattern, (request.operation, request.permission_type)) {
             Ok(filter) => filter,
-            Err(error) => return to.reply(&refused(ErrorCode::InvalidRequest, error.to_string())),
+            Err(error) => {
+                return to.reply(&error_response(
+                    ErrorCode::InvalidRequest,
+                    error.to_string(),
+                ));
+            }
         };
     let filter = AclFilter {
         name: request.resource_name_filter.as_deref(),
@@ -153,8 +159,8 @@ pub(super) fn describe_acls(state: &State, incoming: IncomingRequest<'_>) -> Rep
         host: request.host_filter.as_deref(),
         ..filter
     };
-    let known = &state.image().security_and_quotas().access_control_entries;
-    let patterns = filter.group_by_pattern(known.values().map(|entry| &**entry));
+    let acls = &state.image().security_and_quotas().access_control_entries;
+    let patterns = filter.group_by_pattern(acls.values().map(|entry| &**entry));
     let resources = patterns
         .into_iter()
         .map(
@@ -179,7 +185,3 @@ pub(super) fn describe_acls(state: &State, incoming: IncomingRequest<'_>) -> Rep
         ..DescribeAclsResponse::default()
     })
 }
-// RENAME all asked request
-// RENAME all refused error_response
-// RENAME all why message
-// RENAME all known acls

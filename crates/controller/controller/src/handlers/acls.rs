@@ -20,55 +20,48 @@ use crate::job::{Decide, DecisionContext, Outcome, RequiredPermission};
 const NO_AUTHORIZER: &str = "No Authorizer is configured.";
 
 impl Decide for CreateAclsRequest {
-    const NEEDS: RequiredPermission = RequiredPermission::Cluster(Operation::Alter);
+    const REQUIRED_PERMISSION: RequiredPermission = RequiredPermission::Cluster(Operation::Alter);
 
-    // RENAME local asked creation
-    // RENAME local refusals rejections
-    // RENAME local refusal rejection
-    // RENAME local answer result
-    // RENAME local is_refused is_rejected
-    // RENAME local refused pairs
-    // RENAME local why reason
     fn decide(&self, _version: i16, context: &DecisionContext<'_>) -> Outcome<CreateAclsResponse> {
         if context.authorizer.is_none() {
             return Outcome::without_records(self.error_response(ErrorCode::SecurityDisabled));
         }
-        let entries = self.creations.iter().map(|asked| {
+        let entries = self.creations.iter().map(|creation| {
             let mut id = [0; 16];
             context.entropy.fill(&mut id);
             AccessControlEntryRecord {
                 id: random_topic_id(id),
-                resource_type: asked.resource_type,
-                resource_name: asked.resource_name.detached(),
-                pattern_type: asked.resource_pattern_type,
-                principal: asked.principal.detached(),
-                host: asked.host.detached(),
-                operation: asked.operation,
-                permission_type: asked.permission_type,
+                resource_type: creation.resource_type,
+                resource_name: creation.resource_name.detached(),
+                pattern_type: creation.resource_pattern_type,
+                principal: creation.principal.detached(),
+                host: creation.host.detached(),
+                operation: creation.operation,
+                permission_type: creation.permission_type,
             }
         });
         let entries: Vec<_> = entries.collect();
         let (mut records, outcome) = decide_create_acls(context.image, &entries);
-        let refusals = entries.iter().zip(&outcome).map(|(entry, answer)| {
-            let record = answer.is_ok().then(|| Record::from(entry.clone()))?;
+        let rejections = entries.iter().zip(&outcome).map(|(entry, result)| {
+            let record = result.is_ok().then(|| Record::from(entry.clone()))?;
             context.store.rejection_reason(&[record])
         });
-        let refusals: Vec<Option<String>> = refusals.collect();
-        let is_refused = |record: &Record| {
-            let mut refused = entries.iter().zip(&refusals);
-            refused.any(|(entry, refusal)| {
-                refusal.is_some()
+        let rejections: Vec<Option<String>> = rejections.collect();
+        let is_rejected = |record: &Record| {
+            let mut pairs = entries.iter().zip(&rejections);
+            pairs.any(|(entry, rejection)| {
+                rejection.is_some()
                     && matches!(record, Record::AccessControlEntry(it) if it.id == entry.id)
             })
         };
-        if refusals.iter().any(Option::is_some) {
-            records.retain(|record| !is_refused(record));
+        if rejections.iter().any(Option::is_some) {
+            records.retain(|record| !is_rejected(record));
         }
-        let results = outcome.into_iter().zip(refusals);
-        let results = results.map(|(answer, refusal)| {
-            let (code, message) = match (answer, refusal) {
+        let results = outcome.into_iter().zip(rejections);
+        let results = results.map(|(result, rejection)| {
+            let (code, message) = match (result, rejection) {
                 (Ok(()), None) => (ErrorCode::None, None),
-                (Ok(()), Some(why)) => (ErrorCode::InvalidRequest, Some(why)),
+                (Ok(()), Some(reason)) => (ErrorCode::InvalidRequest, Some(reason)),
                 (Err(error), _) => (error.error_code(), Some(error.to_string())),
             };
             AclCreationResult {
@@ -83,14 +76,13 @@ impl Decide for CreateAclsRequest {
         Outcome::new(records, response)
     }
 
-    // RENAME local refused result
     fn error_response(&self, error: ErrorCode) -> CreateAclsResponse {
-        let refused = AclCreationResult {
+        let result = AclCreationResult {
             error_code: error.code(),
             error_message: error_message(error),
         };
         CreateAclsResponse {
-            results: vec![refused; self.creations.len()],
+            results: vec![result; self.creations.len()],
             ..CreateAclsResponse::default()
         }
     }
@@ -100,8 +92,7 @@ fn error_message(error: ErrorCode) -> Option<Text> {
     (error == ErrorCode::SecurityDisabled).then(|| NO_AUTHORIZER.into())
 }
 
-// RENAME filter parse_filter
-fn filter(request: &DeleteAclsFilter) -> Result<AclFilter<'_>, UnknownFilter> {
+fn parse_filter(request: &DeleteAclsFilter) -> Result<AclFilter<'_>, UnknownFilter> {
     let pattern = (request.resource_type_filter, request.pattern_type_filter);
     let filter = AclFilter::from_numbers(pattern, (request.operation, request.permission_type))?;
     Ok(AclFilter {
@@ -127,32 +118,29 @@ fn matching_acl(entry: &Arc<AccessControlEntryRecord>) -> DeleteAclsMatchingAcl 
 }
 
 impl Decide for DeleteAclsRequest {
-    const NEEDS: RequiredPermission = RequiredPermission::Cluster(Operation::Alter);
+    const REQUIRED_PERMISSION: RequiredPermission = RequiredPermission::Cluster(Operation::Alter);
 
-    // RENAME local known valid_filters
-    // RENAME local refused rejection
-    // RENAME local answers matches
     fn decide(&self, _version: i16, context: &DecisionContext<'_>) -> Outcome<DeleteAclsResponse> {
         if context.authorizer.is_none() {
             return Outcome::without_records(self.error_response(ErrorCode::SecurityDisabled));
         }
-        let filters: Vec<_> = self.filters.iter().map(filter).collect();
-        let known: Vec<_> = filters.iter().flatten().cloned().collect();
-        let (records, outcome) = match decide_delete_acls(context.image, &known) {
+        let filters: Vec<_> = self.filters.iter().map(parse_filter).collect();
+        let valid_filters: Vec<_> = filters.iter().flatten().cloned().collect();
+        let (records, outcome) = match decide_delete_acls(context.image, &valid_filters) {
             Ok(deletion) => deletion,
             Err(error) => {
-                let mut refused = self.error_response(ErrorCode::InvalidRequest);
-                for result in &mut refused.filter_results {
+                let mut rejection = self.error_response(ErrorCode::InvalidRequest);
+                for result in &mut rejection.filter_results {
                     result.error_message = Some(error.to_string().into());
                 }
-                return Outcome::without_records(refused);
+                return Outcome::without_records(rejection);
             }
         };
-        let mut answers = outcome.into_iter();
+        let mut matches = outcome.into_iter();
         let filter_results = filters.iter().map(|filter| match filter {
             Ok(_) => DeleteAclsFilterResult {
                 error_message: None,
-                matching_acls: answers.next().iter().flatten().map(matching_acl).collect(),
+                matching_acls: matches.next().iter().flatten().map(matching_acl).collect(),
                 ..DeleteAclsFilterResult::default()
             },
             Err(error) => DeleteAclsFilterResult {
@@ -168,15 +156,14 @@ impl Decide for DeleteAclsRequest {
         Outcome::new(records, response)
     }
 
-    // RENAME local refused result
     fn error_response(&self, error: ErrorCode) -> DeleteAclsResponse {
-        let refused = DeleteAclsFilterResult {
+        let result = DeleteAclsFilterResult {
             error_code: error.code(),
             error_message: error_message(error),
             ..DeleteAclsFilterResult::default()
         };
         DeleteAclsResponse {
-            filter_results: vec![refused; self.filters.len()],
+            filter_results: vec![result; self.filters.len()],
             ..DeleteAclsResponse::default()
         }
     }

@@ -7,7 +7,7 @@ use protocol::messages::api_versions::{
 };
 use protocol::{ApiKey, ErrorCode};
 
-use super::{IncomingRequest, SERVED, read};
+use super::{IncomingRequest, SUPPORTED_APIS, decode_body};
 use crate::reply::ReplyTo;
 use crate::state::State;
 
@@ -15,8 +15,8 @@ use crate::state::State;
 const MIN_FETCH_VERSION: i16 = 12;
 
 fn supported_apis() -> Vec<ApiVersion> {
-    let mut served = SERVED;
-    served.sort_unstable();
+    let mut apis = SUPPORTED_APIS;
+    apis.sort_unstable();
     let version = |api: ApiKey| {
         let versions = api.versions();
         let lowest = if api == ApiKey::Fetch {
@@ -30,12 +30,12 @@ fn supported_apis() -> Vec<ApiVersion> {
             max_version: versions.highest,
         }
     };
-    served.into_iter().map(version).collect()
+    apis.into_iter().map(version).collect()
 }
 
 pub(super) fn handle(state: &mut State, incoming: IncomingRequest<'_>) -> Reply {
     let to = incoming.to;
-    match read::<ApiVersionsRequest>(incoming) {
+    match decode_body::<ApiVersionsRequest>(incoming) {
         Ok(request) if request.is_valid(to.version) => {}
         Ok(_) => {
             return to.reply(&ApiVersionsResponse {
@@ -88,16 +88,14 @@ pub(super) fn unsupported(request: RequestId, correlation_id: i32) -> Reply {
         envelope: None,
     };
     let versions = ApiKey::ApiVersions.versions();
-    let own = ApiVersion {
+    let supported_range = ApiVersion {
         api_key: ApiKey::ApiVersions.code(),
         min_version: versions.lowest,
         max_version: versions.highest,
     };
     to.reply(&ApiVersionsResponse {
         error_code: ErrorCode::UnsupportedVersion.code(),
-        api_keys: vec![own],
+        api_keys: vec![supported_range],
         ..ApiVersionsResponse::default()
     })
 }
-// RENAME all own supported_range
-// RENAME all served apis

@@ -37,7 +37,7 @@ use protocol::messages::unregister_controller::{
 };
 use types::{BrokerEpoch, BrokerId, Offset, PartitionIndex};
 
-use super::{IncomingRequest, read};
+use super::{IncomingRequest, decode_body};
 use crate::error_map::ToErrorCode;
 use crate::job::{
     Decide, DecisionContext, FollowUp, Job, Outcome, QuotaClient, RequestJob, RequiredPermission,
@@ -45,7 +45,8 @@ use crate::job::{
 use crate::state::State;
 
 impl Decide for BrokerRegistrationRequest {
-    const NEEDS: RequiredPermission = RequiredPermission::Cluster(Operation::ClusterAction);
+    const REQUIRED_PERMISSION: RequiredPermission =
+        RequiredPermission::Cluster(Operation::ClusterAction);
 
     fn decide(
         &self,
@@ -86,11 +87,11 @@ impl Decide for BrokerRegistrationRequest {
             previous_broker_epoch: (version >= 3)
                 .then_some(BrokerEpoch(self.previous_broker_epoch)),
         };
-        let Some(terms) = registration_terms(&request, context) else {
+        let Some(registration_context) = build_registration_context(&request, context) else {
             tracing::debug!("broker {broker} is not registered: it has no ZooKeeper session yet");
             return Outcome::without_records(self.error_response(ErrorCode::BrokerNotAvailable));
         };
-        match decide_register_broker(context.cluster(), &request, terms) {
+        match decide_register_broker(context.cluster(), &request, registration_context) {
             Ok(decision) => {
                 let broker_epoch = decision.outcome.epoch.0;
                 let response = BrokerRegistrationResponse {
@@ -101,13 +102,13 @@ impl Decide for BrokerRegistrationRequest {
                 Outcome {
                     records: decision.records,
                     response,
-                    after,
+                    follow_up: after,
                 }
             }
             Err(error) => Outcome {
                 records: Vec::new(),
                 response: self.error_response(error.error_code()),
-                after: FollowUp::RegistrationRejected(broker, error),
+                follow_up: FollowUp::RegistrationRejected(broker, error),
             },
         }
     }
@@ -123,8 +124,7 @@ impl Decide for BrokerRegistrationRequest {
 
 /// Returns the broker epoch to assign and the state of the previously registered process. `None` if
 /// the store tracks sessions and this broker has none.
-// RENAME registration_terms build_registration_context
-fn registration_terms(
+fn build_registration_context(
     request: &Registration,
     context: &DecisionContext<'_>,
 ) -> Option<RegistrationContext> {
@@ -134,13 +134,13 @@ fn registration_terms(
             let sessions = context.sessions;
             // A broker on the controller's own node shares its process, so its previous incarnation
             // has exited. Another process with the same ID would have different directories.
-            let is_own = request.id == context.node_id
+            let is_local = request.id == context.node_id
                 && !sessions.has_heartbeat(request.id)
                 && existing.is_some_and(|existing| {
                     let mut directories = request.log_dirs.iter();
                     directories.any(|directory| existing.log_dirs.contains(directory))
                 });
-            let registered = match is_own {
+            let registered = match is_local {
                 true => RegisteredProcess::WithoutSession,
                 false => sessions.registered_process(request.id, context.now.instant),
             };
@@ -180,16 +180,16 @@ pub(super) fn heartbeat(state: &mut State, incoming: IncomingRequest<'_>) -> Rep
     let (now, to, connection) = (incoming.now, incoming.to, incoming.from.id);
     let (requester, origin) = (state.requester(&incoming), state.origin(&incoming));
     let client = QuotaClient::of(&incoming);
-    let request = match read::<BrokerHeartbeatRequest>(incoming) {
+    let request = match decode_body::<BrokerHeartbeatRequest>(incoming) {
         Ok(request) => request,
         Err(reply) => return reply,
     };
     let broker = BrokerId(request.broker_id);
     let epoch = BrokerEpoch(request.broker_epoch);
-    let known = state
+    let is_registered = state
         .image()
         .broker(broker)
-        .is_some_and(|known| known.epoch == epoch)
+        .is_some_and(|is_registered| is_registered.epoch == epoch)
         && matches_store_session(broker, epoch, state.store.as_store()) != Some(false);
     let job = RequestJob {
         request,
@@ -198,7 +198,7 @@ pub(super) fn heartbeat(state: &mut State, incoming: IncomingRequest<'_>) -> Rep
         origin,
         client,
     };
-    if state.is_active() && known {
+    if state.is_active() && is_registered {
         let offset = Offset(job.request.current_metadata_offset);
         state.on_heartbeat(broker);
         state.store_log_reports(now, &job.request);
@@ -207,8 +207,8 @@ pub(super) fn heartbeat(state: &mut State, incoming: IncomingRequest<'_>) -> Rep
         state.store_broker_report(now, &job.request);
         let decided = job.decide(&state.context(now));
         if decided.records.is_empty() {
-            let reached = state.image().position().offset;
-            state.apply_follow_ups(now, vec![(decided.after, reached)]);
+            let applied_offset = state.image().position().offset;
+            state.apply_follow_ups(now, vec![(decided.follow_up, applied_offset)]);
             return decided.reply.unwrap_or(Reply::Never);
         }
     }
@@ -216,7 +216,8 @@ pub(super) fn heartbeat(state: &mut State, incoming: IncomingRequest<'_>) -> Rep
 }
 
 impl Decide for BrokerHeartbeatRequest {
-    const NEEDS: RequiredPermission = RequiredPermission::Cluster(Operation::ClusterAction);
+    const REQUIRED_PERMISSION: RequiredPermission =
+        RequiredPermission::Cluster(Operation::ClusterAction);
 
     fn decide(
         &self,
@@ -224,8 +225,8 @@ impl Decide for BrokerHeartbeatRequest {
         context: &DecisionContext<'_>,
     ) -> Outcome<BrokerHeartbeatResponse> {
         let (broker, broker_epoch) = (BrokerId(self.broker_id), BrokerEpoch(self.broker_epoch));
-        let is_of_session = matches_store_session(broker, broker_epoch, context.store);
-        if is_of_session == Some(false) {
+        let matches_session = matches_store_session(broker, broker_epoch, context.store);
+        if matches_session == Some(false) {
             tracing::debug!(
                 "rejected a heartbeat of broker {broker}: it belongs to another session"
             );
@@ -235,13 +236,14 @@ impl Decide for BrokerHeartbeatRequest {
             broker,
             broker_epoch,
             metadata_offset: Offset(self.current_metadata_offset),
-            wants_fence: self.want_fence || context.sessions.is_left_behind(broker, context.image),
+            wants_fence: self.want_fence
+                || context.sessions.has_stale_metadata(broker, context.image),
             wants_shutdown: self.want_shut_down,
             offline_log_dirs: self.offline_log_dirs.clone(),
             cordoned_log_dirs: self.cordoned_log_dirs.clone(),
         };
         let liveness = Liveness {
-            may_unfence: is_of_session == Some(true) && !self.metadata_stalled,
+            may_unfence: matches_session == Some(true) && !self.metadata_stalled,
             shutdown_offset: context.sessions.shutdown_offset(broker),
             lowest_active_offset: context.sessions.lowest_active_offset(context.image),
         };
@@ -254,18 +256,18 @@ impl Decide for BrokerHeartbeatRequest {
                     should_shut_down: outcome.should_shut_down(),
                     ..BrokerHeartbeatResponse::default()
                 };
-                let begins = outcome.state == BrokerState::ControlledShutdown
+                let starts_shutdown = outcome.state == BrokerState::ControlledShutdown
                     && (outcome.before != outcome.state
                         || context.sessions.shutdown_offset(broker).is_none());
                 let after = match outcome.state {
-                    _ if begins => FollowUp::LeadershipTransferred(broker),
+                    _ if starts_shutdown => FollowUp::LeadershipTransferred(broker),
                     BrokerState::ShutdownNow => FollowUp::ShutdownApproved(broker),
                     _ => FollowUp::Nothing,
                 };
                 Outcome {
                     records: decision.records,
                     response,
-                    after,
+                    follow_up: after,
                 }
             }
             Err(error) => {
@@ -285,7 +287,7 @@ impl Decide for BrokerHeartbeatRequest {
 }
 
 impl Decide for UnregisterBrokerRequest {
-    const NEEDS: RequiredPermission = RequiredPermission::Cluster(Operation::Alter);
+    const REQUIRED_PERMISSION: RequiredPermission = RequiredPermission::Cluster(Operation::Alter);
 
     fn decide(
         &self,
@@ -311,7 +313,7 @@ impl Decide for UnregisterBrokerRequest {
 }
 
 impl Decide for UnregisterControllerRequest {
-    const NEEDS: RequiredPermission = RequiredPermission::Cluster(Operation::Alter);
+    const REQUIRED_PERMISSION: RequiredPermission = RequiredPermission::Cluster(Operation::Alter);
 
     fn decide(
         &self,
@@ -338,7 +340,8 @@ impl Decide for UnregisterControllerRequest {
 }
 
 impl Decide for AllocateProducerIdsRequest {
-    const NEEDS: RequiredPermission = RequiredPermission::Cluster(Operation::ClusterAction);
+    const REQUIRED_PERMISSION: RequiredPermission =
+        RequiredPermission::Cluster(Operation::ClusterAction);
 
     fn decide(
         &self,
@@ -368,7 +371,8 @@ impl Decide for AllocateProducerIdsRequest {
 }
 
 impl Decide for ControllerRegistrationRequest {
-    const NEEDS: RequiredPermission = RequiredPermission::Cluster(Operation::ClusterAction);
+    const REQUIRED_PERMISSION: RequiredPermission =
+        RequiredPermission::Cluster(Operation::ClusterAction);
 
     fn decide(
         &self,
@@ -413,7 +417,8 @@ impl Decide for ControllerRegistrationRequest {
 }
 
 impl Decide for AssignReplicasToDirsRequest {
-    const NEEDS: RequiredPermission = RequiredPermission::Cluster(Operation::ClusterAction);
+    const REQUIRED_PERMISSION: RequiredPermission =
+        RequiredPermission::Cluster(Operation::ClusterAction);
 
     fn decide(
         &self,
@@ -439,8 +444,8 @@ impl Decide for AssignReplicasToDirsRequest {
         let cluster = context.cluster();
         match decide_assign_replicas_to_directories(cluster, broker, epoch, &assignments) {
             Ok(decision) => {
-                let mut answers = decision.outcome.into_iter();
-                let mut next = || match answers.next() {
+                let mut results = decision.outcome.into_iter();
+                let mut next = || match results.next() {
                     Some(Err(error)) => error.error_code(),
                     _ => ErrorCode::None,
                 };
@@ -491,10 +496,3 @@ impl BuildResponse for AssignReplicasToDirsRequest {
         }
     }
 }
-// RENAME all terms registration_context
-// RENAME all is_own is_local
-// RENAME all known is_registered
-// RENAME all is_of_session matches_session
-// RENAME all begins starts_shutdown
-// RENAME all answers results
-// RENAME all reached applied_offset

@@ -38,9 +38,9 @@ fn authorization_error(access: Access<'_>, resource_type: i8, name: &Text) -> Op
 fn code_and_message(
     resource_type: i8,
     name: &Text,
-    answer: &Result<(), AlterConfigError>,
+    result: &Result<(), AlterConfigError>,
 ) -> (i16, Option<Text>) {
-    let Err(error) = answer else {
+    let Err(error) = result else {
         return (ErrorCode::None.code(), None);
     };
     let is_broker = resource_type == ConfigResourceType::BROKER.0;
@@ -63,7 +63,7 @@ fn options(validate_only: bool, context: &DecisionContext<'_>) -> AlterOptions {
 }
 
 impl Decide for IncrementalAlterConfigsRequest {
-    const NEEDS: RequiredPermission = RequiredPermission::EachResource;
+    const REQUIRED_PERMISSION: RequiredPermission = RequiredPermission::EachResource;
 
     fn decide(
         &self,
@@ -73,8 +73,8 @@ impl Decide for IncrementalAlterConfigsRequest {
         use incremental_alter_configs::response::AlterConfigsResourceResponse;
         let mut alterations = Vec::with_capacity(self.resources.len());
         let mut readable = Vec::with_capacity(self.resources.len());
-        for asked in &self.resources {
-            let keys: Option<Vec<_>> = asked
+        for requested in &self.resources {
+            let keys: Option<Vec<_>> = requested
                 .configs
                 .iter()
                 .map(|config| {
@@ -85,12 +85,15 @@ impl Decide for IncrementalAlterConfigsRequest {
                     Some((config.name.as_str().to_owned(), operation))
                 })
                 .collect();
-            let denied =
-                authorization_error(context.access, asked.resource_type, &asked.resource_name);
+            let denied = authorization_error(
+                context.access,
+                requested.resource_type,
+                &requested.resource_name,
+            );
             let keys = keys.filter(|_| denied.is_none());
             readable.push((keys.is_some(), denied));
             if let Some(keys) = keys {
-                let resource = resource(asked.resource_type, &asked.resource_name);
+                let resource = resource(requested.resource_type, &requested.resource_name);
                 alterations.push(ConfigAlteration { resource, keys });
             }
         }
@@ -100,30 +103,32 @@ impl Decide for IncrementalAlterConfigsRequest {
             &alterations,
             options(self.validate_only, context),
         );
-        let mut answers = decision.outcome.iter();
-        let responses = self
-            .resources
-            .iter()
-            .zip(readable)
-            .map(|(asked, (readable, denied))| {
-                let answer = if readable { answers.next() } else { None };
-                let (error_code, error_message) = match (denied, answer) {
-                    (Some(denied), _) => (denied.code(), None),
-                    (None, Some(answer)) => {
-                        code_and_message(asked.resource_type, &asked.resource_name, answer)
+        let mut results = decision.outcome.iter();
+        let responses =
+            self.resources
+                .iter()
+                .zip(readable)
+                .map(|(requested, (readable, denied))| {
+                    let result = if readable { results.next() } else { None };
+                    let (error_code, error_message) = match (denied, result) {
+                        (Some(denied), _) => (denied.code(), None),
+                        (None, Some(result)) => code_and_message(
+                            requested.resource_type,
+                            &requested.resource_name,
+                            result,
+                        ),
+                        (None, None) => {
+                            let message = "The config operation is unknown or has no value.";
+                            (ErrorCode::InvalidRequest.code(), Some(message.into()))
+                        }
+                    };
+                    AlterConfigsResourceResponse {
+                        error_code,
+                        error_message,
+                        resource_type: requested.resource_type,
+                        resource_name: requested.resource_name.clone(),
                     }
-                    (None, None) => {
-                        let message = "The config operation is unknown or has no value.";
-                        (ErrorCode::InvalidRequest.code(), Some(message.into()))
-                    }
-                };
-                AlterConfigsResourceResponse {
-                    error_code,
-                    error_message,
-                    resource_type: asked.resource_type,
-                    resource_name: asked.resource_name.clone(),
-                }
-            });
+                });
         let response = IncrementalAlterConfigsResponse {
             responses: responses.collect(),
             ..IncrementalAlterConfigsResponse::default()
@@ -136,11 +141,11 @@ impl Decide for IncrementalAlterConfigsRequest {
         let responses = self
             .resources
             .iter()
-            .map(|asked| AlterConfigsResourceResponse {
+            .map(|requested| AlterConfigsResourceResponse {
                 error_code: error.code(),
                 error_message: None,
-                resource_type: asked.resource_type,
-                resource_name: asked.resource_name.clone(),
+                resource_type: requested.resource_type,
+                resource_name: requested.resource_name.clone(),
             });
         IncrementalAlterConfigsResponse {
             responses: responses.collect(),
@@ -150,7 +155,7 @@ impl Decide for IncrementalAlterConfigsRequest {
 }
 
 impl Decide for AlterConfigsRequest {
-    const NEEDS: RequiredPermission = RequiredPermission::EachResource;
+    const REQUIRED_PERMISSION: RequiredPermission = RequiredPermission::EachResource;
 
     fn decide(
         &self,
@@ -158,20 +163,24 @@ impl Decide for AlterConfigsRequest {
         context: &DecisionContext<'_>,
     ) -> Outcome<AlterConfigsResponse> {
         use alter_configs::response::AlterConfigsResourceResponse;
-        let denied = |asked: &alter_configs::request::AlterConfigsResource| {
-            authorization_error(context.access, asked.resource_type, &asked.resource_name)
+        let denied = |requested: &alter_configs::request::AlterConfigsResource| {
+            authorization_error(
+                context.access,
+                requested.resource_type,
+                &requested.resource_name,
+            )
         };
         let alterations: Vec<_> = self
             .resources
             .iter()
-            .filter(|asked| denied(asked).is_none())
-            .map(|asked| {
+            .filter(|requested| denied(requested).is_none())
+            .map(|requested| {
                 let value =
                     |value: &Option<Text>| value.as_ref().map(|value| value.as_str().to_owned());
-                let keys = asked.configs.iter();
+                let keys = requested.configs.iter();
                 let keys = keys.map(|it| (it.name.as_str().to_owned(), value(&it.value)));
                 ConfigAlteration {
-                    resource: resource(asked.resource_type, &asked.resource_name),
+                    resource: resource(requested.resource_type, &requested.resource_name),
                     keys: keys.collect(),
                 }
             })
@@ -179,23 +188,23 @@ impl Decide for AlterConfigsRequest {
         let cluster = context.cluster();
         let decision =
             decide_alter_configs(cluster, &alterations, options(self.validate_only, context));
-        let mut answers = decision.outcome.iter();
-        let responses = self.resources.iter().map(|asked| {
-            let answer = match denied(asked) {
+        let mut results = decision.outcome.iter();
+        let responses = self.resources.iter().map(|requested| {
+            let result = match denied(requested) {
                 Some(_) => None,
-                None => answers.next(),
+                None => results.next(),
             };
-            let (error_code, error_message) = match (denied(asked), answer) {
-                (None, Some(answer)) => {
-                    code_and_message(asked.resource_type, &asked.resource_name, answer)
+            let (error_code, error_message) = match (denied(requested), result) {
+                (None, Some(result)) => {
+                    code_and_message(requested.resource_type, &requested.resource_name, result)
                 }
                 (error, _) => (error.unwrap_or(ErrorCode::UnknownServerError).code(), None),
             };
             AlterConfigsResourceResponse {
                 error_code,
                 error_message,
-                resource_type: asked.resource_type,
-                resource_name: asked.resource_name.clone(),
+                resource_type: requested.resource_type,
+                resource_name: requested.resource_name.clone(),
             }
         });
         let response = AlterConfigsResponse {
@@ -210,11 +219,11 @@ impl Decide for AlterConfigsRequest {
         let responses = self
             .resources
             .iter()
-            .map(|asked| AlterConfigsResourceResponse {
+            .map(|requested| AlterConfigsResourceResponse {
                 error_code: error.code(),
                 error_message: None,
-                resource_type: asked.resource_type,
-                resource_name: asked.resource_name.clone(),
+                resource_type: requested.resource_type,
+                resource_name: requested.resource_name.clone(),
             });
         AlterConfigsResponse {
             responses: responses.collect(),
@@ -224,7 +233,7 @@ impl Decide for AlterConfigsRequest {
 }
 
 impl Decide for UpdateFeaturesRequest {
-    const NEEDS: RequiredPermission = RequiredPermission::Cluster(Operation::Alter);
+    const REQUIRED_PERMISSION: RequiredPermission = RequiredPermission::Cluster(Operation::Alter);
 
     fn decide(
         &self,
@@ -278,6 +287,3 @@ impl Decide for UpdateFeaturesRequest {
         }
     }
 }
-// RENAME all asked requested
-// RENAME all answer result
-// RENAME all answers results

@@ -20,7 +20,7 @@ use protocol::messages::renew_delegation_token::{
 use settings::DelegationTokensConfig;
 use types::{Principal, Uuid};
 
-use super::{IncomingRequest, read, submit};
+use super::{IncomingRequest, decode_body, submit};
 use crate::error_map::ToErrorCode;
 use crate::job::{Decide, DecisionContext, Outcome, RequiredPermission};
 use crate::state::State;
@@ -57,7 +57,7 @@ pub(super) fn submit_if_authenticated<R: Decide + 'static>(
     if is_allowed {
         return submit::<R>(state, incoming);
     }
-    match read::<R>(incoming) {
+    match decode_body::<R>(incoming) {
         Ok(request) => {
             to.reply(&request.error_response(ErrorCode::DelegationTokenRequestNotAllowed))
         }
@@ -76,8 +76,7 @@ fn user(kind: &str, name: &str) -> Principal {
     }
 }
 
-// RENAME without_token response_without_token
-fn without_token(
+fn response_without_token(
     error: ErrorCode,
     owner: &Principal,
     requester: Option<&Principal>,
@@ -96,7 +95,7 @@ fn without_token(
 }
 
 impl Decide for CreateDelegationTokenRequest {
-    const NEEDS: RequiredPermission = RequiredPermission::EachResource;
+    const REQUIRED_PERMISSION: RequiredPermission = RequiredPermission::EachResource;
 
     fn decide(
         &self,
@@ -104,9 +103,9 @@ impl Decide for CreateDelegationTokenRequest {
         context: &DecisionContext<'_>,
     ) -> Outcome<CreateDelegationTokenResponse> {
         let requester = context.principal;
-        let named_requester = (version >= REQUESTER_VERSION).then_some(requester);
-        let named = self.owner_principal_name.as_deref();
-        let owner = match named.filter(|name| !name.is_empty()) {
+        let reported_requester = (version >= REQUESTER_VERSION).then_some(requester);
+        let owner_name = self.owner_principal_name.as_deref();
+        let owner = match owner_name.filter(|name| !name.is_empty()) {
             Some(name) => user(
                 self.owner_principal_type.as_deref().unwrap_or_default(),
                 name,
@@ -121,10 +120,14 @@ impl Decide for CreateDelegationTokenRequest {
                 .is_ok();
         if !is_allowed {
             let error = ErrorCode::DelegationTokenAuthorizationFailed;
-            return Outcome::without_records(without_token(error, &owner, named_requester));
+            return Outcome::without_records(response_without_token(
+                error,
+                &owner,
+                reported_requester,
+            ));
         }
         let renewers = self.renewers.iter();
-        let asked = NewDelegationToken {
+        let new_token = NewDelegationToken {
             id: Uuid::random(|id| context.entropy.fill(id)).to_string(),
             owner: owner.clone(),
             requester: requester.clone(),
@@ -135,7 +138,7 @@ impl Decide for CreateDelegationTokenRequest {
         };
         let config = config(context);
         let decision =
-            decide_create_delegation_token(context.cluster(), config, asked, context.now.wall);
+            decide_create_delegation_token(context.cluster(), config, new_token, context.now.wall);
         let response = match (decision.outcome, config) {
             (Ok(token), Some(config)) => CreateDelegationTokenResponse {
                 issue_timestamp_ms: token.issue_timestamp,
@@ -145,27 +148,29 @@ impl Decide for CreateDelegationTokenRequest {
                     .hmac(&token.token_id)
                     .into(),
                 token_id: token.token_id,
-                ..without_token(ErrorCode::None, &owner, named_requester)
+                ..response_without_token(ErrorCode::None, &owner, reported_requester)
             },
-            (Err(error), _) => without_token(error.error_code(), &owner, named_requester),
-            (Ok(_), None) => without_token(
+            (Err(error), _) => {
+                response_without_token(error.error_code(), &owner, reported_requester)
+            }
+            (Ok(_), None) => response_without_token(
                 ErrorCode::DelegationTokenAuthDisabled,
                 &owner,
-                named_requester,
+                reported_requester,
             ),
         };
         Outcome::new(decision.records, response)
     }
 
     fn error_response(&self, error: ErrorCode) -> CreateDelegationTokenResponse {
-        without_token(error, &Principal::anonymous(), None)
+        response_without_token(error, &Principal::anonymous(), None)
     }
 }
 
 macro_rules! change {
     ($request:ident, $response:ident, $period:ident, $decide:ident) => {
         impl Decide for $request {
-            const NEEDS: RequiredPermission = RequiredPermission::EachResource;
+            const REQUIRED_PERMISSION: RequiredPermission = RequiredPermission::EachResource;
 
             fn decide(&self, _version: i16, context: &DecisionContext<'_>) -> Outcome<$response> {
                 let decision = $decide(
@@ -208,6 +213,3 @@ change!(
     expiry_time_period_ms,
     decide_expire_delegation_token
 );
-// RENAME all named owner_name
-// RENAME all asked new_token
-// RENAME all named_requester reported_requester

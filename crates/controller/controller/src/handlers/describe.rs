@@ -5,21 +5,20 @@ use protocol::ErrorCode;
 use protocol::messages::describe_cluster::response::DescribeClusterBroker;
 use protocol::messages::describe_cluster::{DescribeClusterRequest, DescribeClusterResponse};
 
-use super::{IncomingRequest, read};
+use super::{IncomingRequest, decode_body};
 use crate::state::State;
 
-// RENAME CONTROLLERS CONTROLLER_ENDPOINT_TYPE
-const CONTROLLERS: i8 = 2;
+const CONTROLLER_ENDPOINT_TYPE: i8 = 2;
 /// Indicates that authorized operations were not requested.
 const NO_OPERATIONS: i32 = i32::MIN;
 
 pub(super) fn cluster(state: &mut State, incoming: IncomingRequest<'_>) -> Reply {
     let to = incoming.to;
-    let request = match read::<DescribeClusterRequest>(incoming) {
+    let request = match decode_body::<DescribeClusterRequest>(incoming) {
         Ok(request) => request,
         Err(reply) => return reply,
     };
-    if to.version >= 1 && request.endpoint_type != CONTROLLERS {
+    if to.version >= 1 && request.endpoint_type != CONTROLLER_ENDPOINT_TYPE {
         let message = "The request was sent to an endpoint of type CONTROLLER, but we wanted an \
                        endpoint of type BROKER";
         return to.reply(&DescribeClusterResponse {
@@ -41,7 +40,7 @@ pub(super) fn cluster(state: &mut State, incoming: IncomingRequest<'_>) -> Reply
             ..DescribeClusterBroker::default()
         });
     to.reply(&DescribeClusterResponse {
-        endpoint_type: CONTROLLERS,
+        endpoint_type: CONTROLLER_ENDPOINT_TYPE,
         cluster_id: cluster_id.into(),
         controller_id,
         brokers: brokers.collect(),

@@ -9,7 +9,7 @@ use metadata_store::Effects;
 use protocol::messages::envelope::{EnvelopeRequest, EnvelopeResponse};
 use protocol::{ApiKey, ErrorCode, decode_principal, decode_request_header};
 
-use super::{IncomingRequest, read, route};
+use super::{IncomingRequest, decode_body, route};
 use crate::reply::{EnvelopeHeader, ReplyTo};
 use crate::state::State;
 
@@ -49,26 +49,26 @@ pub(super) fn handle(
         version: to.version,
         correlation_id: to.correlation_id,
     };
-    let request = match read::<EnvelopeRequest>(incoming) {
+    let request = match decode_body::<EnvelopeRequest>(incoming) {
         Ok(request) => request,
         Err(reply) => return reply,
     };
-    let refuse = |error: ErrorCode| {
+    let reject = |error: ErrorCode| {
         envelope.reply(&EnvelopeResponse {
             response_data: None,
             error_code: error.code(),
         })
     };
     if !from.privileged || to.envelope.is_some() {
-        return refuse(ErrorCode::ClusterAuthorizationFailed);
+        return reject(ErrorCode::ClusterAuthorizationFailed);
     }
     let client = match request.request_principal.map(decode_principal) {
         // An envelope without a client's principal and address carries the broker's own request.
         None if request.client_host_address.is_empty() => from.clone(),
-        None | Some(Err(_)) => return refuse(ErrorCode::PrincipalDeserializationFailure),
+        None | Some(Err(_)) => return reject(ErrorCode::PrincipalDeserializationFailure),
         Some(Ok(principal)) => {
-            let Some(host) = address(&request.client_host_address) else {
-                return refuse(ErrorCode::InvalidRequest);
+            let Some(host) = parse_ip_address(&request.client_host_address) else {
+                return reject(ErrorCode::InvalidRequest);
             };
             // The inner request runs with the client's identity, not the forwarding broker's.
             ConnectionInfo {
@@ -81,11 +81,11 @@ pub(super) fn handle(
         }
     };
     let Ok((header, reader)) = decode_request_header(request.request_data) else {
-        return refuse(ErrorCode::InvalidRequest);
+        return reject(ErrorCode::InvalidRequest);
     };
     let api = ApiKey::from_code(header.api_key).filter(|api| is_forwardable(*api));
     let Some(api) = api else {
-        return refuse(ErrorCode::InvalidRequest);
+        return reject(ErrorCode::InvalidRequest);
     };
     let to = ReplyTo {
         envelope: Some(envelope),
@@ -100,20 +100,16 @@ pub(super) fn handle(
     };
     match route(state, inner, effects) {
         // A malformed inner request is the client's fault, so keep the broker's connection open.
-        Reply::Close(why) => {
-            tracing::debug!("rejected a forwarded request: {why}");
-            refuse(ErrorCode::InvalidRequest)
+        Reply::Close(reason) => {
+            tracing::debug!("rejected a forwarded request: {reason}");
+            reject(ErrorCode::InvalidRequest)
         }
         other => other,
     }
 }
 
-// RENAME address parse_ip_address
-fn address(bytes: &Bytes) -> Option<IpAddr> {
-    let four = <[u8; 4]>::try_from(&bytes[..]).map(IpAddr::from);
-    four.or_else(|_| <[u8; 16]>::try_from(&bytes[..]).map(IpAddr::from))
+fn parse_ip_address(bytes: &Bytes) -> Option<IpAddr> {
+    let ipv4 = <[u8; 4]>::try_from(&bytes[..]).map(IpAddr::from);
+    ipv4.or_else(|_| <[u8; 16]>::try_from(&bytes[..]).map(IpAddr::from))
         .ok()
 }
-// RENAME all refuse reject
-// RENAME all why reason
-// RENAME all four ipv4

@@ -48,16 +48,17 @@ impl Job for Activation {
 
 /// Registers the active controller itself.
 #[derive(Debug)]
-// RENAME OwnRegistration SelfRegistration
-pub(crate) struct OwnRegistration(ControllerRegistrationRequest);
+pub(crate) struct SelfRegistration(ControllerRegistrationRequest);
 
-impl OwnRegistration {
-    // RENAME local own local_endpoint
-    pub(crate) fn of(settings: &ControllerSettings, own: Option<environment::Endpoint>) -> Self {
-        let endpoint = own.map(|own| Endpoint {
+impl SelfRegistration {
+    pub(crate) fn of(
+        settings: &ControllerSettings,
+        local_endpoint: Option<environment::Endpoint>,
+    ) -> Self {
+        let endpoint = local_endpoint.map(|local_endpoint| Endpoint {
             name: Arc::clone(&settings.listener_name),
-            host: own.host.as_str().into(),
-            port: own.port,
+            host: local_endpoint.host.as_str().into(),
+            port: local_endpoint.port,
             security_protocol: settings.listener_protocol,
         });
         let features: BTreeMap<_, _> = supported_features();
@@ -70,7 +71,7 @@ impl OwnRegistration {
     }
 }
 
-impl Job for OwnRegistration {
+impl Job for SelfRegistration {
     fn decide(&self, context: &DecisionContext<'_>) -> JobResult {
         let decision = decide_register_controller(context.cluster(), self.0.clone());
         JobResult::without_reply(decision.records, FollowUp::Nothing)
@@ -177,7 +178,7 @@ impl Job for SweepPartitions {
                  reported"
             );
         }
-        let after = if decision.outcome.more {
+        let after = if decision.outcome.has_more {
             FollowUp::ContinueSweep(self.0)
         } else {
             FollowUp::Nothing

@@ -7,7 +7,7 @@ use protocol::messages::fetch::{FetchRequest, FetchResponse};
 use protocol::messages::fetch_snapshot::FetchSnapshotRequest;
 use quorum_core::FetchPlan;
 
-use super::{IncomingRequest, read};
+use super::{IncomingRequest, decode_body};
 use crate::publisher::ParkedFetch;
 use crate::settings::ControllerStore;
 use crate::state::State;
@@ -18,11 +18,11 @@ pub(super) fn fetch(
     effects: &mut Effects,
 ) -> Reply {
     let (now, to) = (incoming.now, incoming.to);
-    let request = match read::<FetchRequest>(incoming) {
+    let request = match decode_body::<FetchRequest>(incoming) {
         Ok(request) => request,
         Err(reply) => return reply,
     };
-    let Some(asked) = wire::read_fetch_request(&request, to.version) else {
+    let Some(parsed) = wire::read_fetch_request(&request, to.version) else {
         // A controller serves only the metadata log.
         let error_code = ErrorCode::InvalidRequest.code();
         return to.reply(&FetchResponse {
@@ -30,7 +30,7 @@ pub(super) fn fetch(
             ..FetchResponse::default()
         });
     };
-    let parked = ParkedFetch::new(to, asked, now.instant);
+    let parked = ParkedFetch::new(to, parsed, now.instant);
     let fetched = state
         .store
         .as_store_mut()
@@ -49,26 +49,31 @@ pub(super) fn fetch(
 
 pub(super) fn fetch_snapshot(state: &mut State, incoming: IncomingRequest<'_>) -> Reply {
     let to = incoming.to;
-    let request = match read::<FetchSnapshotRequest>(incoming) {
+    let request = match decode_body::<FetchSnapshotRequest>(incoming) {
         Ok(request) => request,
         Err(reply) => return reply,
     };
-    let Some((asked, bytes_max)) = wire::read_snapshot_request(&request) else {
+    let Some((parsed, bytes_max)) = wire::read_snapshot_request(&request) else {
         return to.reply(&wire::snapshot_error_response(ErrorCode::InvalidRequest));
     };
-    let (part, leader) = match &state.store {
-        ControllerStore::Embedded(store) => {
-            (store.read_snapshot_chunk(&asked, bytes_max), store.leader())
-        }
-        ControllerStore::Zookeeper(store) => {
-            (store.read_snapshot_chunk(&asked, bytes_max), store.leader())
-        }
+    let (chunk, leader) = match &state.store {
+        ControllerStore::Embedded(store) => (
+            store.read_snapshot_chunk(&parsed, bytes_max),
+            store.leader(),
+        ),
+        ControllerStore::Zookeeper(store) => (
+            store.read_snapshot_chunk(&parsed, bytes_max),
+            store.leader(),
+        ),
         ControllerStore::Memory(_) => {
             return to.reply(&wire::snapshot_error_response(ErrorCode::SnapshotNotFound));
         }
     };
     let controllers = state.controllers();
-    to.reply(&wire::snapshot_response(&asked, part, leader, &controllers))
+    to.reply(&wire::snapshot_response(
+        &parsed,
+        chunk,
+        leader,
+        &controllers,
+    ))
 }
-// RENAME all asked parsed
-// RENAME all part chunk

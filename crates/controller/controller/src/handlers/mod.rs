@@ -40,8 +40,7 @@ use crate::reply::ReplyTo;
 use crate::state::State;
 
 /// The APIs that `dispatch` handles.
-// RENAME SERVED SUPPORTED_APIS
-pub(crate) const SERVED: [ApiKey; 36] = [
+pub(crate) const SUPPORTED_APIS: [ApiKey; 36] = [
     ApiKey::Fetch,
     ApiKey::SaslHandshake,
     ApiKey::ApiVersions,
@@ -107,7 +106,7 @@ pub(crate) fn dispatch(
         }) => {
             return api_versions::unsupported(id, correlation_id);
         }
-        Err(HeaderError::UnsupportedVersion { api, .. }) if !SERVED.contains(&api) => {
+        Err(HeaderError::UnsupportedVersion { api, .. }) if !SUPPORTED_APIS.contains(&api) => {
             return not_supported(api);
         }
         Err(error) => return Reply::Close(error.to_string()),
@@ -131,7 +130,7 @@ pub(crate) fn dispatch(
 fn route(state: &mut State, incoming: IncomingRequest<'_>, effects: &mut Effects) -> Reply {
     let incoming = match access::authorize(state, incoming) {
         Ok(incoming) => incoming,
-        Err(refusal) => return refusal,
+        Err(rejection) => return rejection,
     };
     match incoming.to.api {
         ApiKey::ApiVersions => api_versions::handle(state, incoming),
@@ -201,8 +200,7 @@ fn not_supported(api: ApiKey) -> Reply {
 }
 
 /// Decodes the request body. On failure, returns a reply that closes the connection.
-// RENAME read decode_body
-fn read<R: protocol::Request>(incoming: IncomingRequest<'_>) -> Result<R, Reply> {
+fn decode_body<R: protocol::Request>(incoming: IncomingRequest<'_>) -> Result<R, Reply> {
     decode_request::<R>(incoming.header, incoming.reader)
         .map_err(|error| Reply::Close(format!("{} cannot be decoded: {error}", R::KEY.name())))
 }
@@ -212,7 +210,7 @@ fn submit<R: Decide + 'static>(state: &mut State, incoming: IncomingRequest<'_>)
     let (now, to) = (incoming.now, incoming.to);
     let (requester, origin) = (state.requester(&incoming), state.origin(&incoming));
     let client = QuotaClient::of(&incoming);
-    match read::<R>(incoming) {
+    match decode_body::<R>(incoming) {
         Ok(request) => state.submit(
             now,
             Box::new(RequestJob {
@@ -226,4 +224,3 @@ fn submit<R: Decide + 'static>(state: &mut State, incoming: IncomingRequest<'_>)
         Err(reply) => reply,
     }
 }
-// RENAME all refusal rejection

@@ -48,8 +48,11 @@ fn recovery_state(number: i8) -> LeaderRecoveryState {
     }
 }
 
-// RENAME proposal to_isr_proposal
-fn proposal(topic: TopicId, partition: &request::PartitionData, version: i16) -> IsrProposal {
+fn to_isr_proposal(
+    topic: TopicId,
+    partition: &request::PartitionData,
+    version: i16,
+) -> IsrProposal {
     let in_sync = if version >= 3 {
         let members = partition.new_isr_with_epochs.iter();
         members
@@ -72,7 +75,8 @@ fn proposal(topic: TopicId, partition: &request::PartitionData, version: i16) ->
 }
 
 impl Decide for AlterPartitionRequest {
-    const NEEDS: RequiredPermission = RequiredPermission::Cluster(Operation::ClusterAction);
+    const REQUIRED_PERMISSION: RequiredPermission =
+        RequiredPermission::Cluster(Operation::ClusterAction);
 
     fn decide(
         &self,
@@ -81,8 +85,8 @@ impl Decide for AlterPartitionRequest {
     ) -> Outcome<AlterPartitionResponse> {
         let mut proposals = Vec::new();
         for topic in &self.topics {
-            let of_topic = |partition| proposal(topic.topic_id, partition, version);
-            proposals.extend(topic.partitions.iter().map(of_topic));
+            let to_proposal = |partition| to_isr_proposal(topic.topic_id, partition, version);
+            proposals.extend(topic.partitions.iter().map(to_proposal));
         }
         let (broker, epoch) = (BrokerId(self.broker_id), BrokerEpoch(self.broker_epoch));
         let decision = match decide_alter_partitions(context.cluster(), broker, epoch, &proposals) {
@@ -91,7 +95,7 @@ impl Decide for AlterPartitionRequest {
                 return Outcome::without_records(self.error_response(ErrorCode::StaleBrokerEpoch));
             }
         };
-        let mut answers = decision.outcome.into_iter();
+        let mut results = decision.outcome.into_iter();
         let mut topics = Vec::with_capacity(self.topics.len());
         for topic in &self.topics {
             let mut partitions = Vec::with_capacity(topic.partitions.len());
@@ -100,7 +104,7 @@ impl Decide for AlterPartitionRequest {
                     partition_index: partition.partition_index,
                     ..PartitionData::default()
                 };
-                match answers.next() {
+                match results.next() {
                     Some(Ok(after)) => {
                         data.leader_id = after.leader.0;
                         data.leader_epoch = after.leader_epoch.0;
@@ -142,7 +146,7 @@ impl Decide for AlterPartitionRequest {
 }
 
 impl Decide for ElectLeadersRequest {
-    const NEEDS: RequiredPermission = RequiredPermission::Cluster(Operation::Alter);
+    const REQUIRED_PERMISSION: RequiredPermission = RequiredPermission::Cluster(Operation::Alter);
 
     fn decide(&self, version: i16, context: &DecisionContext<'_>) -> Outcome<ElectLeadersResponse> {
         let election = match self.election_type {
@@ -168,8 +172,8 @@ impl Decide for ElectLeadersRequest {
         };
         let decision = decide_elect_leaders(context.cluster(), election, &partitions);
         let mut topics: BTreeMap<String, Vec<PartitionResult>> = BTreeMap::new();
-        for (target, answer) in decision.outcome {
-            let (error_code, error_message) = match answer {
+        for (target, election_result) in decision.outcome {
+            let (error_code, error_message) = match election_result {
                 Ok(()) => (ErrorCode::None.code(), None),
                 Err(error) => (error.error_code().code(), Some(error.to_string().into())),
             };
@@ -201,7 +205,7 @@ impl Decide for ElectLeadersRequest {
             }
             _ => None,
         };
-        let of = |&partition_id: &i32| PartitionResult {
+        let error_result = |&partition_id: &i32| PartitionResult {
             partition_id,
             error_code: error.code(),
             error_message: message.map(Into::into),
@@ -209,7 +213,7 @@ impl Decide for ElectLeadersRequest {
         let results = self.topic_partitions.iter().flatten();
         let results = results.map(|topic| ReplicaElectionResult {
             topic: topic.topic.clone(),
-            partition_result: topic.partitions.iter().map(of).collect(),
+            partition_result: topic.partitions.iter().map(error_result).collect(),
         });
         ElectLeadersResponse {
             error_code: error.code(),
@@ -220,7 +224,7 @@ impl Decide for ElectLeadersRequest {
 }
 
 impl Decide for AlterPartitionReassignmentsRequest {
-    const NEEDS: RequiredPermission = RequiredPermission::Cluster(Operation::Alter);
+    const REQUIRED_PERMISSION: RequiredPermission = RequiredPermission::Cluster(Operation::Alter);
 
     fn decide(
         &self,
@@ -242,12 +246,12 @@ impl Decide for AlterPartitionReassignmentsRequest {
         }
         let may_change = self.allow_replication_factor_change;
         let decision = decide_alter_reassignments(context.cluster(), &targets, may_change);
-        let mut answers = decision.outcome.into_iter();
+        let mut results = decision.outcome.into_iter();
         let mut responses = Vec::with_capacity(self.topics.len());
         for topic in &self.topics {
             let mut partitions = Vec::with_capacity(topic.partitions.len());
             for partition in &topic.partitions {
-                let (error_code, error_message) = match answers.next() {
+                let (error_code, error_message) = match results.next() {
                     Some(Err(error)) => (error.error_code().code(), Some(error.to_string().into())),
                     _ => (ErrorCode::None.code(), None),
                 };
@@ -273,14 +277,14 @@ impl Decide for AlterPartitionReassignmentsRequest {
 
     fn error_response(&self, error: ErrorCode) -> AlterPartitionReassignmentsResponse {
         // Java clients read the error from each partition.
-        let refused = |partition: &ReassignablePartition| ReassignablePartitionResponse {
+        let error_result = |partition: &ReassignablePartition| ReassignablePartitionResponse {
             partition_index: partition.partition_index,
             error_code: error.code(),
             error_message: None,
         };
         let responses = self.topics.iter().map(|topic| ReassignableTopicResponse {
             name: topic.name.clone(),
-            partitions: topic.partitions.iter().map(refused).collect(),
+            partitions: topic.partitions.iter().map(error_result).collect(),
         });
         AlterPartitionReassignmentsResponse {
             error_code: error.code(),
@@ -292,14 +296,15 @@ impl Decide for AlterPartitionReassignmentsRequest {
 }
 
 impl Decide for ListPartitionReassignmentsRequest {
-    const NEEDS: RequiredPermission = RequiredPermission::Cluster(Operation::Describe);
+    const REQUIRED_PERMISSION: RequiredPermission =
+        RequiredPermission::Cluster(Operation::Describe);
 
     fn decide(
         &self,
         _version: i16,
         context: &DecisionContext<'_>,
     ) -> Outcome<ListPartitionReassignmentsResponse> {
-        let asked: Option<Vec<(String, Vec<PartitionIndex>)>> =
+        let requested: Option<Vec<(String, Vec<PartitionIndex>)>> =
             self.topics.as_ref().map(|topics| {
                 let indexes = |topic: &[i32]| topic.iter().copied().map(PartitionIndex).collect();
                 let topic = |it: &ListPartitionReassignmentsTopics| {
@@ -308,7 +313,7 @@ impl Decide for ListPartitionReassignmentsRequest {
                 topics.iter().map(topic).collect()
             });
         let mut topics: Vec<OngoingTopicReassignment> = Vec::new();
-        for ongoing in list_reassignments(context.cluster(), asked.as_deref()) {
+        for ongoing in list_reassignments(context.cluster(), requested.as_deref()) {
             let partition = OngoingPartitionReassignment {
                 partition_index: ongoing.partition.0,
                 replicas: ids(&ongoing.replicas),
@@ -340,9 +345,3 @@ impl Decide for ListPartitionReassignmentsRequest {
         }
     }
 }
-// RENAME all answers results
-// RENAME all answer election_result
-// RENAME all of error_result
-// RENAME all refused error_result
-// RENAME all asked requested
-// RENAME all of_topic to_proposal

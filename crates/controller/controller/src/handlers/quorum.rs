@@ -16,7 +16,7 @@ use protocol::messages::vote::{VoteRequest, VoteResponse};
 use quorum_core::ReplicaProgress;
 use types::{Instant, Now, Offset};
 
-use super::{IncomingRequest, read};
+use super::{IncomingRequest, decode_body};
 use crate::state::State;
 
 const UNKNOWN_PARTITION: &str = "This server does not host this topic-partition.";
@@ -27,7 +27,7 @@ pub(super) fn vote(
     effects: &mut Effects,
 ) -> Reply {
     let (now, to) = (incoming.now, incoming.to);
-    match (read::<VoteRequest>(incoming), state.store.embedded()) {
+    match (decode_body::<VoteRequest>(incoming), state.store.embedded()) {
         (Err(reply), _) => reply,
         (Ok(request), Some(store)) => {
             let reply = to.reply(&store.on_vote(now, &request, effects));
@@ -47,7 +47,7 @@ pub(super) fn begin_epoch(
 ) -> Reply {
     let (now, to) = (incoming.now, incoming.to);
     match (
-        read::<BeginQuorumEpochRequest>(incoming),
+        decode_body::<BeginQuorumEpochRequest>(incoming),
         state.store.embedded(),
     ) {
         (Err(reply), _) => reply,
@@ -69,7 +69,7 @@ pub(super) fn end_epoch(
 ) -> Reply {
     let (now, to) = (incoming.now, incoming.to);
     match (
-        read::<EndQuorumEpochRequest>(incoming),
+        decode_body::<EndQuorumEpochRequest>(incoming),
         state.store.embedded(),
     ) {
         (Err(reply), _) => reply,
@@ -89,18 +89,18 @@ const NODES_VERSION: i16 = 2;
 
 pub(super) fn describe(state: &mut State, incoming: IncomingRequest<'_>) -> Reply {
     let (now, to) = (incoming.now, incoming.to);
-    let request = match read::<DescribeQuorumRequest>(incoming) {
+    let request = match decode_body::<DescribeQuorumRequest>(incoming) {
         Ok(request) => request,
         Err(reply) => return reply,
     };
-    let known = request.topics.iter().all(|topic| {
+    let is_metadata_partition = request.topics.iter().all(|topic| {
         topic.topic_name.as_str() == CLUSTER_METADATA
             && topic
                 .partitions
                 .iter()
                 .all(|partition| partition.partition_index == 0)
     });
-    if !known || request.topics.len() != 1 {
+    if !is_metadata_partition || request.topics.len() != 1 {
         return to.reply(&unknown_partition_response(&request));
     }
     let (voters, listener) = (state.controllers(), state.settings.listener_name.clone());
@@ -182,12 +182,10 @@ fn replica_state(progress: &ReplicaProgress, now: Now) -> ReplicaState {
 }
 
 /// Converts a past monotonic instant to Unix time in milliseconds, or -1 for `None`.
-fn to_unix_ms(moment: Option<Instant>, now: Now) -> i64 {
-    let Some(moment) = moment else { return -1 };
-    let ago: Duration = now.instant.since(moment);
+fn to_unix_ms(instant: Option<Instant>, now: Now) -> i64 {
+    let Some(instant) = instant else { return -1 };
+    let ago: Duration = now.instant.since(instant);
     now.wall
         .0
         .saturating_sub(i64::try_from(ago.as_millis()).unwrap_or(i64::MAX))
 }
-// RENAME all known is_metadata_partition
-// RENAME all moment instant

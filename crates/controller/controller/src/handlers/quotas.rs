@@ -34,20 +34,21 @@ fn entity(components: &[EntityComponent]) -> QuotaEntity {
     parts.into_iter().collect()
 }
 
-fn result_entry(entity: &QuotaEntity, error: ErrorCode, why: Option<Text>) -> EntryData {
+fn result_entry(entity: &QuotaEntity, error: ErrorCode, message: Option<Text>) -> EntryData {
     let parts = entity.iter().map(|(kind, name)| EntityData {
         entity_type: (&**kind).into(),
         entity_name: name.as_deref().map(Text::from),
     });
     EntryData {
         error_code: error.code(),
-        error_message: why,
+        error_message: message,
         entity: parts.collect(),
     }
 }
 
 impl Decide for AlterClientQuotasRequest {
-    const NEEDS: RequiredPermission = RequiredPermission::Cluster(Operation::AlterConfigs);
+    const REQUIRED_PERMISSION: RequiredPermission =
+        RequiredPermission::Cluster(Operation::AlterConfigs);
 
     fn decide(
         &self,
@@ -64,11 +65,11 @@ impl Decide for AlterClientQuotasRequest {
             }
         });
         let alterations: Vec<_> = alterations.collect();
-        let (mut records, answers) = decide_alter_client_quotas(context.image, &alterations);
+        let (mut records, results) = decide_alter_client_quotas(context.image, &alterations);
         if self.validate_only {
             records.clear();
         }
-        let entries = answers.iter().map(|(entity, outcome)| match outcome {
+        let entries = results.iter().map(|(entity, outcome)| match outcome {
             Ok(()) => result_entry(entity, ErrorCode::None, None),
             Err(error) => result_entry(entity, error.error_code(), Some(error.to_string().into())),
         });
@@ -87,15 +88,13 @@ impl Decide for AlterClientQuotasRequest {
 fn reject_all_entries(
     request: &AlterClientQuotasRequest,
     error: ErrorCode,
-    why: &str,
+    message: &str,
 ) -> AlterClientQuotasResponse {
     let entries = request.entries.iter();
     let entries =
-        entries.map(|entry| result_entry(&entity(&entry.entity), error, Some(why.into())));
+        entries.map(|entry| result_entry(&entity(&entry.entity), error, Some(message.into())));
     AlterClientQuotasResponse {
         entries: entries.collect(),
         ..AlterClientQuotasResponse::default()
     }
 }
-// RENAME all why message
-// RENAME all answers results

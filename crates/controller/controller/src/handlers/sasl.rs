@@ -5,11 +5,11 @@ use protocol::ErrorCode;
 use protocol::messages::sasl_authenticate::{SaslAuthenticateRequest, SaslAuthenticateResponse};
 use protocol::messages::sasl_handshake::{SaslHandshakeRequest, SaslHandshakeResponse};
 
-use super::{IncomingRequest, read};
+use super::{IncomingRequest, decode_body};
 
 pub(super) fn handshake(incoming: IncomingRequest<'_>) -> Reply {
     let to = incoming.to;
-    match read::<SaslHandshakeRequest>(incoming) {
+    match decode_body::<SaslHandshakeRequest>(incoming) {
         Ok(_) => to.reply(&SaslHandshakeResponse {
             error_code: ErrorCode::IllegalSaslState.code(),
             ..SaslHandshakeResponse::default()
@@ -20,7 +20,7 @@ pub(super) fn handshake(incoming: IncomingRequest<'_>) -> Reply {
 
 pub(super) fn authenticate(incoming: IncomingRequest<'_>) -> Reply {
     let to = incoming.to;
-    match read::<SaslAuthenticateRequest>(incoming) {
+    match decode_body::<SaslAuthenticateRequest>(incoming) {
         Ok(_) => to.reply(&SaslAuthenticateResponse {
             error_code: ErrorCode::IllegalSaslState.code(),
             error_message: Some(

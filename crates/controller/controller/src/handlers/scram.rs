@@ -36,24 +36,24 @@ impl Decide for AlterUserScramCredentialsRequest {
         if let Some(response) = context.node.and_then(reject) {
             return Outcome::new(Vec::new(), response);
         }
-        let deletions = self.deletions.iter().map(|asked| ScramAlteration {
-            user: asked.name.as_str().to_owned(),
-            mechanism: asked.mechanism,
+        let deletions = self.deletions.iter().map(|change| ScramAlteration {
+            user: change.name.as_str().to_owned(),
+            mechanism: change.mechanism,
             password: None,
         });
-        let upsertions = self.upsertions.iter().map(|asked| ScramAlteration {
-            user: asked.name.as_str().to_owned(),
-            mechanism: asked.mechanism,
+        let upsertions = self.upsertions.iter().map(|change| ScramAlteration {
+            user: change.name.as_str().to_owned(),
+            mechanism: change.mechanism,
             password: Some(SaltedPassword {
-                salt: asked.salt.to_vec(),
-                salted: asked.salted_password.to_vec(),
-                iterations: asked.iterations,
+                salt: change.salt.to_vec(),
+                salted: change.salted_password.to_vec(),
+                iterations: change.iterations,
             }),
         });
         let alterations: Vec<ScramAlteration> = deletions.chain(upsertions).collect();
         let decision = decide_alter_scram_credentials(context.cluster(), &alterations);
-        let results = decision.outcome.into_iter().map(|(user, answer)| {
-            let error = answer.err();
+        let results = decision.outcome.into_iter().map(|(user, result)| {
+            let error = result.err();
             let code = error
                 .as_ref()
                 .map_or(ErrorCode::None, ToErrorCode::error_code);
@@ -71,8 +71,8 @@ impl Decide for AlterUserScramCredentialsRequest {
     }
 
     fn error_response(&self, error: ErrorCode) -> AlterUserScramCredentialsResponse {
-        let deleted = self.deletions.iter().map(|asked| &asked.name);
-        let users = deleted.chain(self.upsertions.iter().map(|asked| &asked.name));
+        let deleted = self.deletions.iter().map(|change| &change.name);
+        let users = deleted.chain(self.upsertions.iter().map(|change| &change.name));
         let results = users.map(|user| AlterUserScramCredentialsResult {
             user: user.clone(),
             error_code: error.code(),
@@ -84,5 +84,3 @@ impl Decide for AlterUserScramCredentialsRequest {
         }
     }
 }
-// RENAME all asked change
-// RENAME all answer result

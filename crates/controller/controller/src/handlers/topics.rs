@@ -33,11 +33,11 @@ fn count_names<'a>(names: impl Iterator<Item = &'a Text>) -> BTreeMap<&'a Text, 
     counts
 }
 
-fn creation_error(name: &Text, error: ErrorCode, why: Option<Text>) -> CreatableTopicResult {
+fn creation_error(name: &Text, error: ErrorCode, message: Option<Text>) -> CreatableTopicResult {
     CreatableTopicResult {
         name: name.clone(),
         error_code: error.code(),
-        error_message: why,
+        error_message: message,
         num_partitions: -1,
         replication_factor: -1,
         configs: Some(Vec::new()),
@@ -104,34 +104,32 @@ fn effective_configs(
     let Some(node) = context.node else {
         return Vec::new();
     };
-    let of_node = context
+    let node_config = context
         .image
         .config(&ConfigResource::broker(context.node_id));
-    let of_all = context.image.config(&ConfigResource::all_brokers());
+    let cluster_config = context.image.config(&ConfigResource::all_brokers());
     let described = settings::describe_topic(
-        &|key| look_up(Some(&created.config), key),
-        &|key| look_up(of_node, key),
-        &|key| look_up(of_all, key),
+        &|key| config_value(Some(&created.config), key),
+        &|key| config_value(node_config, key),
+        &|key| config_value(cluster_config, key),
         node,
     );
-    let answered = described.into_iter().map(|setting| CreatableTopicConfigs {
+    let configs = described.into_iter().map(|setting| CreatableTopicConfigs {
         name: setting.name.into(),
         value: setting.value.map(Text::from),
         read_only: setting.read_only,
-        config_source: source(setting.source),
+        config_source: config_source_code(setting.source),
         is_sensitive: setting.sensitive,
     });
-    answered.collect()
+    configs.collect()
 }
 
-// RENAME look_up config_value
-fn look_up<'a>(config: Option<&'a Config>, key: &str) -> Option<&'a str> {
+fn config_value<'a>(config: Option<&'a Config>, key: &str) -> Option<&'a str> {
     config?.get(key).map(|value| &**value)
 }
 
 /// Converts `source` to Kafka's `DescribeConfigsResponse.ConfigSource` code.
-// RENAME source config_source_code
-fn source(source: Source) -> i8 {
+fn config_source_code(source: Source) -> i8 {
     match source {
         Source::Topic => 1,
         Source::DynamicBroker => 2,
@@ -142,15 +140,19 @@ fn source(source: Source) -> i8 {
 }
 
 impl Decide for CreateTopicsRequest {
-    const NEEDS: RequiredPermission = RequiredPermission::EachResource;
+    const REQUIRED_PERMISSION: RequiredPermission = RequiredPermission::EachResource;
     const STRICT_QUOTA_VERSION: Option<i16> = Some(6);
 
-    fn add_quota_result(response: &mut CreateTopicsResponse, refused: &ThrottledTopics, time: i32) {
+    fn add_quota_result(
+        response: &mut CreateTopicsResponse,
+        rejected: &ThrottledTopics,
+        time: i32,
+    ) {
         response.throttle_time_ms = time;
         for topic in &mut response.topics {
-            if let Some((_, why)) = refused.error(&topic.name) {
+            if let Some((_, message)) = rejected.error(&topic.name) {
                 let error = ErrorCode::ThrottlingQuotaExceeded;
-                *topic = creation_error(&topic.name, error, why);
+                *topic = creation_error(&topic.name, error, message);
             }
         }
     }
@@ -161,52 +163,54 @@ impl Decide for CreateTopicsRequest {
         context: &DecisionContext<'_>,
     ) -> Outcome<CreateTopicsResponse> {
         let counts = count_names(self.topics.iter().map(|topic| &topic.name));
-        let is_once = |topic: &&CreatableTopic| counts.get(&topic.name) == Some(&1);
-        let may_be = |topic: &&CreatableTopic| topic.name.as_str() != CLUSTER_METADATA;
-        let asked = self.topics.iter().filter(is_once).filter(may_be);
+        let is_unique = |topic: &&CreatableTopic| counts.get(&topic.name) == Some(&1);
+        let is_not_reserved = |topic: &&CreatableTopic| topic.name.as_str() != CLUSTER_METADATA;
+        let requested = self.topics.iter().filter(is_unique).filter(is_not_reserved);
         let access = context.access;
-        let creates_all = access.may(Operation::Create, Resource::CLUSTER);
+        let may_create_any = access.may(Operation::Create, Resource::CLUSTER);
         let check = |name: &str| access.check(Operation::Create, Resource::topic(name));
-        let (asked, denied): (Vec<_>, Vec<_>) =
-            asked.partition(|topic| creates_all || check(&topic.name).is_ok());
-        let topics: Vec<_> = asked
+        let (requested, denied): (Vec<_>, Vec<_>) =
+            requested.partition(|topic| may_create_any || check(&topic.name).is_ok());
+        let topics: Vec<_> = requested
             .iter()
             .map(|topic| new_topic(topic, context))
             .collect();
         let decision = decide_create_topics(context.cluster(), &topics, self.validate_only);
-        let results = asked
-            .iter()
-            .zip(decision.outcome)
-            .map(|(asked, answer)| match answer {
-                Ok(created)
-                    if !access.may(Operation::DescribeConfigs, Resource::topic(&asked.name)) =>
-                {
-                    created_without_configs(&asked.name, created.id)
-                }
-                Ok(created) => CreatableTopicResult {
-                    name: asked.name.clone(),
-                    topic_id: created.id,
-                    error_message: None,
-                    num_partitions: i32::try_from(created.partition_count).unwrap_or(i32::MAX),
-                    replication_factor: i16::try_from(created.replication_factor)
-                        .unwrap_or(i16::MAX),
-                    configs: Some(effective_configs(&created, context)),
-                    ..CreatableTopicResult::default()
-                },
-                Err(error) => creation_error(
-                    &asked.name,
-                    error.error_code(),
-                    Some(error.to_string().into()),
-                ),
-            });
-        let refused = counts
+        let results =
+            requested
+                .iter()
+                .zip(decision.outcome)
+                .map(|(requested, result)| match result {
+                    Ok(created)
+                        if !access
+                            .may(Operation::DescribeConfigs, Resource::topic(&requested.name)) =>
+                    {
+                        created_without_configs(&requested.name, created.id)
+                    }
+                    Ok(created) => CreatableTopicResult {
+                        name: requested.name.clone(),
+                        topic_id: created.id,
+                        error_message: None,
+                        num_partitions: i32::try_from(created.partition_count).unwrap_or(i32::MAX),
+                        replication_factor: i16::try_from(created.replication_factor)
+                            .unwrap_or(i16::MAX),
+                        configs: Some(effective_configs(&created, context)),
+                        ..CreatableTopicResult::default()
+                    },
+                    Err(error) => creation_error(
+                        &requested.name,
+                        error.error_code(),
+                        Some(error.to_string().into()),
+                    ),
+                });
+        let rejected = counts
             .iter()
             .filter_map(|(name, count)| invalid_name_error(name, *count));
         let denied = denied.into_iter().map(|topic| {
             let error = ErrorCode::TopicAuthorizationFailed;
             creation_error(&topic.name, error, Some("Authorization failed.".into()))
         });
-        let results = results.chain(refused).chain(denied);
+        let results = results.chain(rejected).chain(denied);
         let topics = results.collect();
         let response = CreateTopicsResponse {
             topics,
@@ -241,12 +245,16 @@ fn requested_topics(request: &DeleteTopicsRequest, version: i16) -> Vec<TopicRef
         .collect()
 }
 
-fn deletion_error((name, topic_id): TopicRef, error: ErrorCode, why: &str) -> DeletableTopicResult {
+fn deletion_error(
+    (name, topic_id): TopicRef,
+    error: ErrorCode,
+    message: &str,
+) -> DeletableTopicResult {
     DeletableTopicResult {
         name,
         topic_id,
         error_code: error.code(),
-        error_message: Some(why.into()),
+        error_message: Some(message.into()),
     }
 }
 
@@ -256,50 +264,59 @@ fn validate_deletions(
     topics: Vec<TopicRef>,
     id_of: impl Fn(&TopicRef) -> Option<TopicId>,
 ) -> (Vec<TopicRef>, Vec<DeletableTopicResult>) {
-    let invalid = |named, why| deletion_error(named, ErrorCode::InvalidRequest, why);
+    let invalid =
+        |topic_ref, message| deletion_error(topic_ref, ErrorCode::InvalidRequest, message);
     let mut counts: BTreeMap<TopicRef, usize> = BTreeMap::new();
     let mut order = Vec::with_capacity(topics.len());
-    for named in topics {
-        let count = counts.entry(named.clone()).or_default();
+    for topic_ref in topics {
+        let count = counts.entry(topic_ref.clone()).or_default();
         *count += 1;
         if *count == 1 {
-            order.push(named);
+            order.push(topic_ref);
         }
     }
-    let (mut clear, mut refused) = (Vec::new(), Vec::new());
-    for named in order {
-        let is_twice = counts.get(&named).is_some_and(|count| *count > 1);
-        match (&named.0, named.1.is_zero()) {
-            (Some(_), false) => refused.push(invalid(
-                named,
+    let (mut valid, mut rejected) = (Vec::new(), Vec::new());
+    for topic_ref in order {
+        let is_duplicate = counts.get(&topic_ref).is_some_and(|count| *count > 1);
+        match (&topic_ref.0, topic_ref.1.is_zero()) {
+            (Some(_), false) => rejected.push(invalid(
+                topic_ref,
                 "You may not specify both topic name and topic id.",
             )),
-            (None, true) => {
-                refused.push(invalid(named, "Neither topic name nor id were specified."))
+            (None, true) => rejected.push(invalid(
+                topic_ref,
+                "Neither topic name nor id were specified.",
+            )),
+            (Some(_), true) if is_duplicate => {
+                rejected.push(invalid(topic_ref, "Duplicate topic name."));
             }
-            (Some(_), true) if is_twice => {
-                refused.push(invalid(named, "Duplicate topic name."));
+            (None, false) if is_duplicate => {
+                rejected.push(invalid(topic_ref, "Duplicate topic id."))
             }
-            (None, false) if is_twice => refused.push(invalid(named, "Duplicate topic id.")),
-            _ => clear.push(named),
+            _ => valid.push(topic_ref),
         }
     }
-    let by_id: BTreeSet<TopicId> = clear
+    let by_id: BTreeSet<TopicId> = valid
         .iter()
         .filter(|(name, _)| name.is_none())
         .map(|(_, id)| *id)
         .collect();
-    let both: BTreeMap<TopicId, TopicRef> = clear
+    let both: BTreeMap<TopicId, TopicRef> = valid
         .iter()
         .filter(|(name, _)| name.is_some())
-        .filter_map(|named| Some((id_of(named).filter(|id| by_id.contains(id))?, named.clone())))
+        .filter_map(|topic_ref| {
+            Some((
+                id_of(topic_ref).filter(|id| by_id.contains(id))?,
+                topic_ref.clone(),
+            ))
+        })
         .collect();
-    clear.retain(|named| !id_of(named).is_some_and(|id| both.contains_key(&id)));
-    refused.extend(both.into_iter().map(|(id, (name, _))| {
-        let why = "The provided topic name maps to an ID that was already supplied.";
-        invalid((name, id), why)
+    valid.retain(|topic_ref| !id_of(topic_ref).is_some_and(|id| both.contains_key(&id)));
+    rejected.extend(both.into_iter().map(|(id, (name, _))| {
+        let message = "The provided topic name maps to an ID that was already supplied.";
+        invalid((name, id), message)
     }));
-    (clear, refused)
+    (valid, rejected)
 }
 
 /// Separates the topics that the requester may delete from the rest, which get errors. The error
@@ -314,15 +331,15 @@ fn authorize_deletions(
     }
     let mut denied = Vec::new();
     let allowed = topics.into_iter().filter(|(name, id)| {
-        let known = context.image.topics().by_id(*id);
-        let known = known.map(|topic| topic.name.as_str());
-        let Some(topic) = name.as_deref().or(known) else {
+        let existing = context.image.topics().by_id(*id);
+        let existing = existing.map(|topic| topic.name.as_str());
+        let Some(topic) = name.as_deref().or(existing) else {
             return true;
         };
         let resource = Resource::topic(topic);
-        let sees = access.may(Operation::Describe, resource);
+        let may_describe = access.may(Operation::Describe, resource);
         // A client that may describe a topic may learn that it does not exist.
-        if sees && name.is_some() && context.image.topic(topic).is_none() {
+        if may_describe && name.is_some() && context.image.topic(topic).is_none() {
             return true;
         }
         let required = [Operation::Delete, Operation::Describe];
@@ -332,10 +349,10 @@ fn authorize_deletions(
         {
             return true;
         }
-        let shown = name.clone().or_else(|| sees.then(|| topic.into()));
+        let visible_name = name.clone().or_else(|| may_describe.then(|| topic.into()));
         let error = ErrorCode::TopicAuthorizationFailed;
         denied.push(deletion_error(
-            (shown, *id),
+            (visible_name, *id),
             error,
             "Topic authorization failed.",
         ));
@@ -350,24 +367,28 @@ fn deletion_disabled(request: &DeleteTopicsRequest, version: i16) -> DeleteTopic
         ..3 => ErrorCode::InvalidRequest,
         _ => ErrorCode::TopicDeletionDisabled,
     };
-    let why = "Topic deletion is disabled: the controllers run with delete.topic.enable=false.";
+    let message = "Topic deletion is disabled: the controllers run with delete.topic.enable=false.";
     let topics = requested_topics(request, version).into_iter();
     DeleteTopicsResponse {
         responses: topics
-            .map(|topic| deletion_error(topic, error, why))
+            .map(|topic| deletion_error(topic, error, message))
             .collect(),
         ..DeleteTopicsResponse::default()
     }
 }
 
 impl Decide for DeleteTopicsRequest {
-    const NEEDS: RequiredPermission = RequiredPermission::EachResource;
+    const REQUIRED_PERMISSION: RequiredPermission = RequiredPermission::EachResource;
     const STRICT_QUOTA_VERSION: Option<i16> = Some(5);
 
-    fn add_quota_result(response: &mut DeleteTopicsResponse, refused: &ThrottledTopics, time: i32) {
+    fn add_quota_result(
+        response: &mut DeleteTopicsResponse,
+        rejected: &ThrottledTopics,
+        time: i32,
+    ) {
         response.throttle_time_ms = time;
         for topic in &mut response.responses {
-            let error = topic.name.as_deref().and_then(|name| refused.error(name));
+            let error = topic.name.as_deref().and_then(|name| rejected.error(name));
             if let Some(error) = error {
                 (topic.error_code, topic.error_message) = error;
             }
@@ -388,13 +409,13 @@ impl Decide for DeleteTopicsRequest {
         responses.extend(denied);
         let ids: Vec<_> = topics.iter().filter_map(id_of).collect();
         let decision = decide_delete_topics(context.cluster(), &ids);
-        let mut answers = decision.outcome.into_iter();
+        let mut results = decision.outcome.into_iter();
         for topic in topics {
             let id = id_of(&topic);
-            let answer = id.and_then(|_| answers.next());
-            responses.push(match (topic, id, answer) {
-                ((name, _), Some(id), Some(Ok(known))) => DeletableTopicResult {
-                    name: name.or_else(|| Some(known.as_str().into())),
+            let result = id.and_then(|_| results.next());
+            responses.push(match (topic, id, result) {
+                ((name, _), Some(id), Some(Ok(existing))) => DeletableTopicResult {
+                    name: name.or_else(|| Some(existing.as_str().into())),
                     topic_id: id,
                     error_message: None,
                     ..DeletableTopicResult::default()
@@ -404,8 +425,8 @@ impl Decide for DeleteTopicsRequest {
                     ErrorCode::UnknownTopicOrPartition,
                     "This server does not host this topic-partition.",
                 ),
-                (named, ..) => deletion_error(
-                    named,
+                (topic_ref, ..) => deletion_error(
+                    topic_ref,
                     ErrorCode::UnknownTopicId,
                     "This server does not host this topic ID.",
                 ),
@@ -443,17 +464,17 @@ impl Decide for DeleteTopicsRequest {
 }
 
 impl Decide for CreatePartitionsRequest {
-    const NEEDS: RequiredPermission = RequiredPermission::EachResource;
+    const REQUIRED_PERMISSION: RequiredPermission = RequiredPermission::EachResource;
     const STRICT_QUOTA_VERSION: Option<i16> = Some(3);
 
     fn add_quota_result(
         response: &mut CreatePartitionsResponse,
-        refused: &ThrottledTopics,
+        rejected: &ThrottledTopics,
         time: i32,
     ) {
         response.throttle_time_ms = time;
         for topic in &mut response.results {
-            if let Some(error) = refused.error(&topic.name) {
+            if let Some(error) = rejected.error(&topic.name) {
                 (topic.error_code, topic.error_message) = error;
             }
         }
@@ -466,13 +487,13 @@ impl Decide for CreatePartitionsRequest {
     ) -> Outcome<CreatePartitionsResponse> {
         let brokers = |ids: &[i32]| ids.iter().copied().map(BrokerId).collect();
         let counts = count_names(self.topics.iter().map(|topic| &topic.name));
-        let once = self.topics.iter();
-        let once = once.filter(|topic| counts.get(&topic.name) == Some(&1));
-        let (asked, denied): (Vec<_>, Vec<_>) = once.partition(|topic| {
+        let unique = self.topics.iter();
+        let unique = unique.filter(|topic| counts.get(&topic.name) == Some(&1));
+        let (requested, denied): (Vec<_>, Vec<_>) = unique.partition(|topic| {
             let resource = Resource::topic(&topic.name);
             context.access.check(Operation::Alter, resource).is_ok()
         });
-        let topics: Vec<_> = asked
+        let topics: Vec<_> = requested
             .iter()
             .map(|topic| NewPartitions {
                 topic: topic.name.as_str().to_owned(),
@@ -487,19 +508,22 @@ impl Decide for CreatePartitionsRequest {
             })
             .collect();
         let decision = decide_create_partitions(context.cluster(), &topics, self.validate_only);
-        let results = asked.iter().zip(decision.outcome).map(|(asked, answer)| {
-            let (error_code, error_message) = match answer {
-                Ok(()) => (ErrorCode::None.code(), None),
-                Err(error) => (error.error_code().code(), Some(error.to_string().into())),
-            };
-            CreatePartitionsTopicResult {
-                name: asked.name.clone(),
-                error_code,
-                error_message,
-            }
-        });
-        let twice = counts.iter().filter(|(_, count)| **count > 1);
-        let twice = twice.map(|(name, _)| CreatePartitionsTopicResult {
+        let results = requested
+            .iter()
+            .zip(decision.outcome)
+            .map(|(requested, result)| {
+                let (error_code, error_message) = match result {
+                    Ok(()) => (ErrorCode::None.code(), None),
+                    Err(error) => (error.error_code().code(), Some(error.to_string().into())),
+                };
+                CreatePartitionsTopicResult {
+                    name: requested.name.clone(),
+                    error_code,
+                    error_message,
+                }
+            });
+        let duplicates = counts.iter().filter(|(_, count)| **count > 1);
+        let duplicates = duplicates.map(|(name, _)| CreatePartitionsTopicResult {
             name: (*name).clone(),
             error_code: ErrorCode::InvalidRequest.code(),
             error_message: Some("Duplicate topic name.".into()),
@@ -509,7 +533,7 @@ impl Decide for CreatePartitionsRequest {
             error_code: ErrorCode::TopicAuthorizationFailed.code(),
             error_message: None,
         });
-        let results = results.chain(twice).chain(denied).collect();
+        let results = results.chain(duplicates).chain(denied).collect();
         let response = CreatePartitionsResponse {
             results,
             ..CreatePartitionsResponse::default()
@@ -529,22 +553,3 @@ impl Decide for CreatePartitionsRequest {
         }
     }
 }
-// RENAME all why message
-// RENAME all answer result
-// RENAME all answers results
-// RENAME all asked requested
-// RENAME all of_node node_config
-// RENAME all of_all cluster_config
-// RENAME all answered configs
-// RENAME all is_once is_unique
-// RENAME all may_be is_not_reserved
-// RENAME all creates_all may_create_any
-// RENAME all named topic_ref
-// RENAME all clear valid
-// RENAME all is_twice is_duplicate
-// RENAME all sees may_describe
-// RENAME all shown visible_name
-// RENAME all once unique
-// RENAME all twice duplicates
-// RENAME all known existing
-// RENAME all refused rejected

@@ -23,22 +23,19 @@ const ELECTION_BACKOFF: Duration = Duration::from_secs(2);
 const SESSIONS_BETWEEN_RESIGNATIONS: u32 = 20;
 /// Maximum number of session timeouts for which fencing is postponed while no broker sends
 /// heartbeats.
-// RENAME SESSIONS_WITHHELD_MAX FENCING_DELAY_SESSIONS_MAX
-const SESSIONS_WITHHELD_MAX: u32 = 10;
+const FENCING_DELAY_SESSIONS_MAX: u32 = 10;
 /// Interval between partition checks while a broker is fenced for missing heartbeats.
 const REVIEW_INTERVAL: Duration = Duration::from_millis(500);
 
 /// Tracks this controller's reaction to missing heartbeats.
 #[derive(Debug, Default)]
-// RENAME Isolation IsolationState
-pub(super) struct Isolation {
+pub(super) struct IsolationState {
     resign_not_before: Instant,
     /// When to check next whether a partition is unwritable without a broker that sends no
     /// heartbeats.
     pub(super) review_at: Option<Instant>,
     /// Whether fencing is postponed until some broker sends a heartbeat.
-    // RENAME is_withholding is_fencing_postponed
-    pub(super) is_withholding: bool,
+    pub(super) is_fencing_postponed: bool,
 }
 
 impl State {
@@ -47,12 +44,12 @@ impl State {
             return;
         }
         let timeout = self.sessions.timeout();
-        let was_withholding = std::mem::take(&mut self.isolation.is_withholding);
+        let was_postponed = std::mem::take(&mut self.isolation.is_fencing_postponed);
         match self
             .sessions
             .heartbeat_gap(&self.image, self.settings.node_id, now.instant)
         {
-            Some(silence) if self.should_resign(silence, now.instant) => {
+            Some(gap) if self.should_resign(gap, now.instant) => {
                 tracing::warn!(
                     name: "an isolated controller resigns",
                     "no other broker has sent a heartbeat for broker.session.timeout.ms: resigning \
@@ -60,19 +57,19 @@ impl State {
                 );
                 self.resign_isolated(now, effects);
             }
-            Some(silence) if self.should_withhold(silence, now.instant) => {
-                if !was_withholding {
+            Some(gap) if self.should_postpone_fencing(gap, now.instant) => {
+                if !was_postponed {
                     tracing::warn!(
                         name: "a controller hears no broker",
                         "no broker has sent a heartbeat for broker.session.timeout.ms: not fencing \
                          them yet, because this controller may be cut off. Check its network"
                     );
                 }
-                self.isolation.is_withholding = true;
+                self.isolation.is_fencing_postponed = true;
                 self.sessions.postpone_fencing(now.instant + timeout / 3);
             }
             // One broker has reconnected. Give the others time to do the same.
-            None if was_withholding => self.sessions.postpone_fencing(now.instant + timeout),
+            None if was_postponed => self.sessions.postpone_fencing(now.instant + timeout),
             Some(_) | None => {
                 let expired = self.sessions.take_expired(&self.image, now.instant);
                 self.driver.push(Box::new(Fencing(expired)), now.instant);
@@ -114,10 +111,9 @@ impl State {
         }
     }
 
-    fn should_resign(&self, silence: HeartbeatGap, now: Instant) -> bool {
+    fn should_resign(&self, gap: HeartbeatGap, now: Instant) -> bool {
         // With KRaft, brokers that have never sent a heartbeat may simply not have started yet.
-        let have_started =
-            silence.had_contact || matches!(self.store, ControllerStore::Zookeeper(_));
+        let have_started = gap.had_contact || matches!(self.store, ControllerStore::Zookeeper(_));
         have_started && self.may_resign(now)
     }
 
@@ -133,24 +129,23 @@ impl State {
 
     /// Returns whether to postpone fencing. Fencing every broker would elect no leader and only
     /// make the metrics report the outage, so it is not urgent.
-    // RENAME should_withhold should_postpone_fencing
-    fn should_withhold(&self, silence: HeartbeatGap, now: Instant) -> bool {
-        let limit = self.sessions.timeout() * SESSIONS_WITHHELD_MAX;
-        !self.image.is_active(self.settings.node_id) && now.since(silence.since) < limit
+    fn should_postpone_fencing(&self, gap: HeartbeatGap, now: Instant) -> bool {
+        let limit = self.sessions.timeout() * FENCING_DELAY_SESSIONS_MAX;
+        !self.image.is_active(self.settings.node_id) && now.since(gap.since) < limit
     }
 
     fn resign_isolated(&mut self, now: Now, effects: &mut Effects) {
-        let Some(epoch) = self.active else { return };
+        let Some(epoch) = self.active_epoch else {
+            return;
+        };
         let timeout = self.sessions.timeout();
         self.isolation.resign_not_before = now.instant + timeout * SESSIONS_BETWEEN_RESIGNATIONS;
         // The store ends the term only when the commits in flight have completed.
         self.sessions.postpone_fencing(now.instant + timeout);
-        self.contest_at = now.instant + ELECTION_BACKOFF;
+        self.campaign_at = now.instant + ELECTION_BACKOFF;
         if let Some(store) = self.store.zookeeper() {
             store.defer_elections(self.isolation.resign_not_before);
         }
         self.store.as_store_mut().resign(now, epoch, effects);
     }
 }
-// RENAME all silence gap
-// RENAME all was_withholding was_postponed

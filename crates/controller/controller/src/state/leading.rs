@@ -14,7 +14,7 @@ use types::{BrokerEpoch, BrokerId, ControllerEpoch, Instant, Now, Offset};
 
 use super::{State, authorizer};
 use crate::handlers::internal::{
-    Activation, Fencing, OwnRegistration, RemoveExpiredTokens, SweepPartitions, UnreachableLeaders,
+    Activation, Fencing, RemoveExpiredTokens, SelfRegistration, SweepPartitions, UnreachableLeaders,
 };
 use crate::job::{DecisionInputs, FollowUp, Sweep};
 use crate::sessions::BrokerReport;
@@ -25,47 +25,49 @@ pub(super) const ELECTION_WAIT_MAX: Duration = Duration::from_secs(2);
 impl State {
     pub(super) fn become_active(&mut self, now: Now, epoch: ControllerEpoch) {
         tracing::info!("became the active controller (controller epoch {epoch})");
-        self.active = Some(epoch);
+        self.active_epoch = Some(epoch);
         self.leader = (epoch, Some(self.settings.node_id));
         self.cluster_settings.cluster_id = self.cluster_id().unwrap_or_default();
         self.sessions.begin(&self.image, now.instant);
         self.next_recovery_check = now.instant;
-        self.next_leaderless = now.instant + self.settings.leaderless_check_interval;
-        self.next_preferred = match self.settings.leader_imbalance_check_interval {
+        self.next_leaderless_sweep = now.instant + self.settings.leaderless_check_interval;
+        self.next_preferred_sweep = match self.settings.leader_imbalance_check_interval {
             Some(interval) => now.instant + interval,
             None => Instant::NEVER,
         };
         self.next_token_check = self.token_check_after(now.instant);
         // A broker that died earlier has no connection whose closing would trigger a probe.
         let brokers = self.image.brokers().values();
-        let in_service: Vec<_> = brokers.filter(|it| !it.fenced).map(|it| it.id).collect();
+        let unfenced: Vec<_> = brokers.filter(|it| !it.fenced).map(|it| it.id).collect();
         if let Some((broker, epoch)) = self.probes.take_dead_leader() {
             self.fence_dead_broker(now, broker, epoch);
         }
-        for broker in in_service {
+        for broker in unfenced {
             self.probe_if_disconnected(now, broker);
         }
-        let own = OwnRegistration::of(&self.settings, self.endpoint_of(self.settings.node_id));
-        self.driver.push_first(Box::new(own), now.instant);
+        let self_registration =
+            SelfRegistration::of(&self.settings, self.endpoint_of(self.settings.node_id));
+        self.driver
+            .push_first(Box::new(self_registration), now.instant);
         self.driver.push_first(Box::new(Activation), now.instant);
     }
 
     pub(super) fn become_standby(&mut self, effects: &mut Effects) {
         tracing::info!("this node is no longer the active controller");
-        self.active = None;
+        self.active_epoch = None;
         self.sessions.end();
-        self.isolation.is_withholding = false;
+        self.isolation.is_fencing_postponed = false;
         self.recoveries = Recoveries::default();
         self.probes.cancel_all();
-        self.next_leaderless = Instant::NEVER;
-        self.next_preferred = Instant::NEVER;
+        self.next_leaderless_sweep = Instant::NEVER;
+        self.next_preferred_sweep = Instant::NEVER;
         self.next_token_check = Instant::NEVER;
         self.driver.reject_all(ErrorCode::NotController, effects);
     }
 
-    pub(crate) fn apply_follow_ups(&mut self, now: Now, done: Vec<(FollowUp, Offset)>) {
-        for (after, last_offset) in done {
-            match after {
+    pub(crate) fn apply_follow_ups(&mut self, now: Now, follow_ups: Vec<(FollowUp, Offset)>) {
+        for (follow_up, last_offset) in follow_ups {
+            match follow_up {
                 FollowUp::Nothing => {}
                 FollowUp::Registered(broker) => {
                     if let Some(registered) = self.image.broker(broker) {
@@ -105,17 +107,18 @@ impl State {
     }
 
     pub(super) fn run_due_tasks(&mut self, now: Now, effects: &mut Effects) {
-        self.probes.probe(now.instant, &mut effects.outputs);
-        if self.active.is_none() {
-            let moment = now.instant - ELECTION_WAIT_MAX;
+        self.probes
+            .send_due_probes(now.instant, &mut effects.outputs);
+        if self.active_epoch.is_none() {
+            let cutoff = now.instant - ELECTION_WAIT_MAX;
             self.driver
-                .reject_older_than(moment, ErrorCode::NotController, effects);
+                .reject_older_than(cutoff, ErrorCode::NotController, effects);
             return;
         }
         self.fence_expired_brokers(now, effects);
         self.review_silent_brokers(now, effects);
-        if self.next_leaderless <= now.instant {
-            self.next_leaderless = now.instant + self.settings.leaderless_check_interval;
+        if self.next_leaderless_sweep <= now.instant {
+            self.next_leaderless_sweep = now.instant + self.settings.leaderless_check_interval;
             self.driver
                 .push(Box::new(SweepPartitions(Sweep::Leaderless)), now.instant);
         }
@@ -124,9 +127,9 @@ impl State {
             self.next_token_check = self.token_check_after(now.instant);
             self.driver.push(Box::new(RemoveExpiredTokens), now.instant);
         }
-        if self.next_preferred <= now.instant {
+        if self.next_preferred_sweep <= now.instant {
             let interval = self.settings.leader_imbalance_check_interval;
-            self.next_preferred =
+            self.next_preferred_sweep =
                 interval.map_or(Instant::NEVER, |interval| now.instant + interval);
             self.driver
                 .push(Box::new(SweepPartitions(Sweep::Preferred)), now.instant);
@@ -141,7 +144,9 @@ impl State {
     }
 
     pub(super) fn drive(&mut self, now: Now, effects: &mut Effects) {
-        let Some(epoch) = self.active else { return };
+        let Some(epoch) = self.active_epoch else {
+            return;
+        };
         self.mutations.update(&self.image);
         let quota = &mut self.mutations.quota;
         let inputs = DecisionInputs {
@@ -155,7 +160,7 @@ impl State {
             now,
             node_id: self.settings.node_id,
         };
-        let done = self.driver.drive(
+        let follow_ups = self.driver.drive(
             now,
             epoch,
             self.store.as_store_mut(),
@@ -163,12 +168,12 @@ impl State {
             quota,
             effects,
         );
-        self.apply_follow_ups(now, done);
+        self.apply_follow_ups(now, follow_ups);
     }
 
     /// Probes a broker if it has no heartbeat connection.
     pub(super) fn probe_if_disconnected(&mut self, now: Now, broker: BrokerId) {
-        if self.active.is_some() && self.sessions.may_probe(broker, now.instant) {
+        if self.active_epoch.is_some() && self.sessions.may_probe(broker, now.instant) {
             self.probe_broker(now, broker);
         }
     }
@@ -178,19 +183,20 @@ impl State {
     /// triggered the election takes the place of a closed heartbeat connection.
     pub(super) fn probe_previous_leader(&mut self, now: Now, leader: Option<BrokerId>) {
         match (self.leader.1, leader) {
-            (Some(fallen), None) => self.probe_broker(now, fallen),
+            (Some(previous), None) => self.probe_broker(now, previous),
             (_, Some(leader)) if leader != self.settings.node_id => self.probes.cancel_all(),
             _ => {}
         }
     }
 
     fn probe_broker(&mut self, now: Now, broker: BrokerId) {
-        let may = self.settings.fence_on_refused && broker != self.settings.node_id;
+        let may_probe = self.settings.fence_on_refused && broker != self.settings.node_id;
         let registered = self.image.broker(broker);
         // A fenced broker is also probed while it has a session, because its next incarnation
         // cannot register until that session ends.
-        let counts = |broker: &&Arc<BrokerRegistration>| !broker.fenced || self.active.is_some();
-        let Some(registered) = registered.filter(counts).filter(|_| may) else {
+        let needs_probe =
+            |broker: &&Arc<BrokerRegistration>| !broker.fenced || self.active_epoch.is_some();
+        let Some(registered) = registered.filter(needs_probe).filter(|_| may_probe) else {
             return;
         };
         let Some(listener) = registered.endpoints.first() else {
@@ -217,7 +223,7 @@ impl State {
             self.sessions.on_probe_refused(broker, epoch);
         }
         match self.probes.on_probe_result(call, result, now.instant) {
-            Some((broker, epoch)) if self.active.is_some() => {
+            Some((broker, epoch)) if self.active_epoch.is_some() => {
                 self.fence_dead_broker(now, broker, epoch);
             }
             Some((broker, epoch)) => {
@@ -230,8 +236,8 @@ impl State {
 
     fn fence_dead_broker(&mut self, now: Now, broker: BrokerId, epoch: BrokerEpoch) {
         let registered = self.image.broker(broker);
-        let in_service = registered.is_some_and(|registered| !registered.fenced);
-        if in_service && self.sessions.prove_dead(broker, epoch) {
+        let unfenced = registered.is_some_and(|registered| !registered.fenced);
+        if unfenced && self.sessions.mark_dead(broker, epoch) {
             tracing::warn!(
                 name: "a refused connection proves a death",
                 "broker {broker} is not running: its connection ended and its listener refuses \
@@ -248,7 +254,10 @@ impl State {
         if matches!(error, RegistrationError::DuplicateBrokerRegistration(_)) {
             self.probe_if_disconnected(now, broker);
         }
-        if self.refusals.should_log(broker, &error, now.instant) {
+        if self
+            .registration_rejections
+            .should_log(broker, &error, now.instant)
+        {
             tracing::warn!("rejected the registration of broker {broker}: {error}");
         }
     }
@@ -258,10 +267,10 @@ impl State {
     pub(crate) fn store_broker_report(&mut self, now: Now, heartbeat: &BrokerHeartbeatRequest) {
         let broker = BrokerId(heartbeat.broker_id);
         let reported = heartbeat.unreachable_brokers.iter().copied().map(BrokerId);
-        let known = reported.filter(|&id| id != broker && self.image.broker(id).is_some());
+        let registered = reported.filter(|&id| id != broker && self.image.broker(id).is_some());
         let interval_ms = u64::try_from(heartbeat.heartbeat_interval_ms).ok();
         let report = BrokerReport {
-            unreachable: known.collect(),
+            unreachable: registered.collect(),
             heartbeat_interval: interval_ms.filter(|ms| *ms > 0).map(Duration::from_millis),
             is_metadata_stalled: heartbeat.metadata_stalled,
             yields_to_elr: heartbeat.yields_to_elr,
@@ -278,12 +287,3 @@ impl State {
         self.probes.cancel(broker);
     }
 }
-// RENAME all in_service unfenced
-// RENAME all own self_registration
-// RENAME all moment cutoff
-// RENAME all fallen previous
-// RENAME all may may_probe
-// RENAME all counts needs_probe
-// RENAME all known registered
-// RENAME all after follow_up
-// RENAME all done follow_ups

@@ -32,7 +32,7 @@ use crate::publisher::Publisher;
 use crate::refusal_probes::RefusalProbes;
 use crate::sessions::BrokerSessions;
 use crate::settings::{ControllerError, ControllerSettings, ControllerStore};
-use crate::state::isolation::Isolation;
+use crate::state::isolation::IsolationState;
 use crate::state::leading::ELECTION_WAIT_MAX;
 use crate::state::refusals::RejectionLog;
 use crate::state::registration::Registration;
@@ -52,46 +52,40 @@ pub(crate) struct State {
     /// Timestamp of the last record in the image.
     written_at: Timestamp,
     /// The epoch in which this controller is active.
-    // RENAME active active_epoch
-    active: Option<ControllerEpoch>,
+    active_epoch: Option<ControllerEpoch>,
     leader: (ControllerEpoch, Option<BrokerId>),
     pub(crate) sessions: BrokerSessions,
     recoveries: Recoveries,
     driver: StoreDriver,
     mutations: MutationQuotas,
     probes: RefusalProbes,
-    // RENAME refusals registration_rejections
-    refusals: RejectionLog<BrokerId, RegistrationError>,
+    registration_rejections: RejectionLog<BrokerId, RegistrationError>,
     /// Recently logged denials of cluster operations, by principal and host.
     pub(crate) denials: RejectionLog<(Arc<Principal>, Arc<str>), ()>,
     registration: Registration,
     pub(crate) publisher: Publisher,
     counters: ElectionCounters,
-    // RENAME next_leaderless next_leaderless_sweep
-    next_leaderless: Instant,
-    // RENAME next_preferred next_preferred_sweep
-    next_preferred: Instant,
+    next_leaderless_sweep: Instant,
+    next_preferred_sweep: Instant,
     next_recovery_check: Instant,
     next_token_check: Instant,
     next_snapshot: Instant,
     /// When to start standing for election. `NEVER` while this node already takes part.
-    // RENAME contest_at campaign_at
-    contest_at: Instant,
-    isolation: Isolation,
+    campaign_at: Instant,
+    isolation: IsolationState,
     /// The wake-up time that was last requested.
     requested_wakeup: Instant,
     /// The time of the latest call. Metrics use it, because a scrape has no clock.
     pub(crate) last_call: Option<Now>,
     /// During shutdown, the deadline for the leadership transfer.
-    // RENAME stopping stop_deadline
-    stopping: Option<Instant>,
+    stop_deadline: Option<Instant>,
 }
 
 impl std::fmt::Debug for State {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("State")
             .field("node_id", &self.settings.node_id)
-            .field("active", &self.active)
+            .field("active", &self.active_epoch)
             .field("leader", &self.leader)
             .field("position", &self.image.position())
             .finish_non_exhaustive()
@@ -102,8 +96,8 @@ impl std::fmt::Debug for State {
 pub(super) fn authorizer(settings: &ControllerSettings) -> Option<Authorizer<'_>> {
     let node = settings.node.as_deref()?;
     let settings = node.authorizer.as_ref()?;
-    let by_default = settings.allow_everyone_if_no_acl_found;
-    Some(Authorizer::new(&settings.super_users, by_default))
+    let allow_by_default = settings.allow_everyone_if_no_acl_found;
+    Some(Authorizer::new(&settings.super_users, allow_by_default))
 }
 
 impl State {
@@ -141,27 +135,27 @@ impl State {
             entropy,
             image: Image::empty(),
             written_at: Timestamp::NONE,
-            active: None,
+            active_epoch: None,
             leader: (ControllerEpoch(0), None),
             recoveries: Recoveries::default(),
             driver: StoreDriver::default(),
             mutations: MutationQuotas::new(settings.node.as_deref()),
             probes: RefusalProbes::default(),
-            refusals: RejectionLog::default(),
+            registration_rejections: RejectionLog::default(),
             denials: RejectionLog::default(),
             registration: Registration::default(),
             publisher: Publisher::default(),
             counters: ElectionCounters::default(),
-            next_leaderless: Instant::NEVER,
-            next_preferred: Instant::NEVER,
+            next_leaderless_sweep: Instant::NEVER,
+            next_preferred_sweep: Instant::NEVER,
             next_recovery_check: Instant::NEVER,
             next_token_check: Instant::NEVER,
             next_snapshot: Instant::NEVER,
-            contest_at: Instant(0),
-            isolation: Isolation::default(),
+            campaign_at: Instant(0),
+            isolation: IsolationState::default(),
             requested_wakeup: Instant::NEVER,
             last_call: None,
-            stopping: None,
+            stop_deadline: None,
             settings,
         }
     }
@@ -187,19 +181,19 @@ impl State {
         if now.instant.since(self.requested_wakeup) > STALL_THRESHOLD {
             self.sessions.extend_all(SESSION_AFTER_STALL, now.instant);
         }
-        if self.contest_at <= now.instant {
-            self.contest_at = Instant::NEVER;
+        if self.campaign_at <= now.instant {
+            self.campaign_at = Instant::NEVER;
             self.store.as_store_mut().campaign(now, effects);
         }
     }
 
     pub(crate) fn cluster_id(&self) -> Option<String> {
-        let own = self.settings.cluster_id.clone();
+        let configured_id = self.settings.cluster_id.clone();
         match &self.store {
             ControllerStore::Memory(_) => {
-                own.or_else(|| Some(self.settings.proposed_cluster_id.clone()))
+                configured_id.or_else(|| Some(self.settings.proposed_cluster_id.clone()))
             }
-            store => store.cluster_id().map(str::to_owned).or(own),
+            store => store.cluster_id().map(str::to_owned).or(configured_id),
         }
     }
 
@@ -208,7 +202,7 @@ impl State {
     }
 
     pub(crate) fn is_active(&self) -> bool {
-        self.active.is_some()
+        self.active_epoch.is_some()
     }
 
     pub(crate) fn counters(&self) -> ElectionCounters {
@@ -227,8 +221,8 @@ impl State {
     /// Returns the requester's permissions under the ACLs that this node has replayed.
     pub(crate) fn access<'a>(&'a self, requester: &'a Requester) -> Access<'a> {
         let entries = &self.image.security_and_quotas().access_control;
-        let is_known = self.image.position().offset >= Offset::ZERO;
-        let authorizer = self.authorizer().map(|authorizer| match is_known {
+        let has_metadata = self.image.position().offset >= Offset::ZERO;
+        let authorizer = self.authorizer().map(|authorizer| match has_metadata {
             true => authorizer,
             false => authorizer.without_entries(),
         });
@@ -255,8 +249,8 @@ impl State {
         self.begin_call(now, &mut effects);
         match event {
             Event::CallCompleted(call, result) => {
-                let port = self.store.as_store_mut();
-                if !port.on_call_completed(now, call, &result, &mut effects) {
+                let store = self.store.as_store_mut();
+                if !store.on_call_completed(now, call, &result, &mut effects) {
                     self.on_probe_result(now, call, &result, &mut effects);
                     self.on_registration_result(now, call, &result);
                 }
@@ -297,11 +291,11 @@ impl State {
     /// Queues a job, or rejects it if another controller is active. Jobs wait while there is no
     /// known leader.
     pub(crate) fn submit(&mut self, now: Now, job: Box<dyn Job>) -> Reply {
-        let elsewhere = self
+        let is_other_leader = self
             .leader
             .1
             .is_some_and(|leader| leader != self.settings.node_id);
-        if self.active.is_none() && elsewhere {
+        if self.active_epoch.is_none() && is_other_leader {
             return job
                 .error_reply(ErrorCode::NotController)
                 .unwrap_or(Reply::Never);
@@ -336,7 +330,7 @@ impl State {
             }
             self.run_due_tasks(now, &mut effects);
             self.drive(now, &mut effects);
-            let more = self.active.is_some() && self.driver.is_ready();
+            let more = self.active_epoch.is_some() && self.driver.is_ready();
             if effects.events.is_empty() && !more {
                 self.serve_parked(now, &mut effects);
                 if effects.events.is_empty() {
@@ -373,12 +367,12 @@ impl State {
                 self.next_recovery_check = now.instant;
             }
             // Elected again during shutdown, so resign again.
-            StoreEvent::Elected { epoch } if self.stopping.is_some() => {
+            StoreEvent::Elected { epoch } if self.stop_deadline.is_some() => {
                 self.store.as_store_mut().resign(now, epoch, effects);
             }
             StoreEvent::Elected { epoch } => self.become_active(now, epoch),
             StoreEvent::LeadershipLost { epoch } => {
-                if self.active == Some(epoch) {
+                if self.active_epoch == Some(epoch) {
                     self.become_standby(effects);
                 }
             }
@@ -386,20 +380,20 @@ impl State {
                 ticket,
                 last_offset,
             } => {
-                let done = self.driver.on_committed(ticket, last_offset, effects);
-                self.apply_follow_ups(now, done);
+                let follow_ups = self.driver.on_committed(ticket, last_offset, effects);
+                self.apply_follow_ups(now, follow_ups);
             }
             StoreEvent::PartiallyCommitted { ticket, records } => {
                 let last_offset = self.image.position().offset;
-                let done = self
-                    .driver
-                    .on_partial_commit(ticket, records, last_offset, effects);
-                self.apply_follow_ups(now, done);
+                let follow_ups =
+                    self.driver
+                        .on_partial_commit(ticket, records, last_offset, effects);
+                self.apply_follow_ups(now, follow_ups);
             }
             StoreEvent::OutcomeUnknown { ticket } => {
                 self.driver.on_unknown_outcome(ticket, effects)
             }
-            StoreEvent::Session { broker, up } => self.session_changed(now, broker, up),
+            StoreEvent::Session { broker, up } => self.on_session_changed(now, broker, up),
             StoreEvent::LeaderChanged { epoch, leader } => {
                 self.probe_previous_leader(now, leader);
                 self.leader = (epoch, leader);
@@ -413,9 +407,9 @@ impl State {
     }
 
     fn replay(&mut self, now: Now, batch: CommittedBatch, effects: &mut Effects) {
-        let foreseen = self.driver.take_expected_image(&batch);
+        let expected = self.driver.take_expected_image(&batch);
         let before = self.image.clone();
-        if let Some(image) = foreseen {
+        if let Some(image) = expected {
             self.image = image;
         } else if batch.records.is_empty() {
             let position = Position {
@@ -485,14 +479,14 @@ impl State {
             offset: position.offset,
         };
         let mut records = self.image.records();
-        let kept = self.store.as_store_mut().save_snapshot(
+        let result = self.store.as_store_mut().save_snapshot(
             now,
             last,
             self.written_at,
             &mut records,
             effects,
         );
-        if let Err(error) = kept {
+        if let Err(error) = result {
             tracing::error!(
                 "cannot write a snapshot of the cluster's metadata: {error}. The metadata log \
                  keeps its records until a later attempt succeeds"
@@ -505,31 +499,23 @@ impl State {
             .store
             .as_store_mut()
             .next_deadline()
-            .min(self.contest_at)
+            .min(self.campaign_at)
             .min(self.publisher.next_deadline())
             .min(self.probes.next_deadline());
-        if self.active.is_some() {
+        if self.active_epoch.is_some() {
             deadline = deadline
                 .min(self.sessions.next_deadline(&self.image))
                 .min(self.isolation.review_at.unwrap_or(Instant::NEVER))
-                .min(self.next_leaderless)
-                .min(self.next_preferred)
+                .min(self.next_leaderless_sweep)
+                .min(self.next_preferred_sweep)
                 .min(self.next_recovery_check)
                 .min(self.next_token_check);
         } else {
             deadline = deadline.min(self.registration.next_deadline());
-            if let Some(oldest) = self.driver.oldest() {
+            if let Some(oldest) = self.driver.oldest_queued_at() {
                 deadline = deadline.min(oldest + ELECTION_WAIT_MAX);
             }
         }
         deadline
     }
 }
-// RENAME all own configured_id
-// RENAME all port store
-// RENAME all foreseen expected
-// RENAME all kept result
-// RENAME all elsewhere is_other_leader
-// RENAME all is_known has_metadata
-// RENAME all by_default allow_by_default
-// RENAME all done follow_ups

@@ -30,7 +30,7 @@ impl State {
     /// Schedules a check if records that were just replayed may start or unblock a recovery.
     pub(super) fn check_recoveries_after(&mut self, now: Now, records: &[Record]) {
         let is_relevant = |record| Recoveries::are_affected_by(record, &self.image);
-        if self.active.is_some() && records.iter().any(is_relevant) {
+        if self.active_epoch.is_some() && records.iter().any(is_relevant) {
             self.next_recovery_check = now.instant;
         }
     }

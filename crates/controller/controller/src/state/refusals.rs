@@ -23,11 +23,14 @@ impl<Sender: Ord, Reason: Clone + PartialEq> RejectionLog<Sender, Reason> {
     pub(crate) fn should_log(&mut self, sender: Sender, reason: &Reason, now: Instant) -> bool {
         self.0
             .retain(|_, (_, logged_at)| now.since(*logged_at) < LOG_INTERVAL);
-        let is_news = self.0.get(&sender).is_none_or(|(known, _)| known != reason);
-        if is_news {
+        let is_new = self
+            .0
+            .get(&sender)
+            .is_none_or(|(logged, _)| logged != reason);
+        if is_new {
             self.0.insert(sender, (reason.clone(), now));
         }
-        is_news
+        is_new
     }
 }
 
@@ -40,18 +43,15 @@ mod tests {
 
     #[test]
     fn repeated_rejection_is_logged_once_per_minute() {
-        let mut refusals = RejectionLog::default();
+        let mut rejections = RejectionLog::default();
         let (first, second) = (BrokerId(1), BrokerId(2));
         let duplicate = RegistrationError::DuplicateBrokerRegistration(first);
         let begin = Instant(0);
-        assert!(refusals.should_log(first, &duplicate, begin));
-        assert!(!refusals.should_log(first, &duplicate, begin + Duration::from_secs(59)));
-        assert!(refusals.should_log(second, &duplicate, begin + Duration::from_secs(59)));
-        assert!(refusals.should_log(first, &RegistrationError::NoDirectories, begin));
-        assert!(refusals.should_log(first, &duplicate, begin));
-        assert!(refusals.should_log(first, &duplicate, begin + LOG_INTERVAL));
+        assert!(rejections.should_log(first, &duplicate, begin));
+        assert!(!rejections.should_log(first, &duplicate, begin + Duration::from_secs(59)));
+        assert!(rejections.should_log(second, &duplicate, begin + Duration::from_secs(59)));
+        assert!(rejections.should_log(first, &RegistrationError::NoDirectories, begin));
+        assert!(rejections.should_log(first, &duplicate, begin));
+        assert!(rejections.should_log(first, &duplicate, begin + LOG_INTERVAL));
     }
 }
-// RENAME all is_news is_new
-// RENAME all known logged
-// RENAME all refusals rejections

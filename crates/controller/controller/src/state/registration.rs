@@ -54,20 +54,19 @@ impl Registration {
 }
 
 impl State {
-    // RENAME local own node_id
-    // RENAME local known registered
-    // RENAME local question request
     pub(super) fn register_with_active(&mut self, now: Now, effects: &mut Effects) {
         if self.registration.next_deadline() > now.instant {
             return;
         }
         self.registration.next_at = Instant::NEVER;
-        let own = self.settings.node_id;
-        let known = self.image.controllers().get(&own);
-        if known.is_some_and(|known| known.incarnation_id == self.settings.incarnation_id) {
+        let node_id = self.settings.node_id;
+        let registered = self.image.controllers().get(&node_id);
+        if registered
+            .is_some_and(|registered| registered.incarnation_id == self.settings.incarnation_id)
+        {
             return;
         }
-        let Some(leader) = self.leader.1.filter(|leader| *leader != own) else {
+        let Some(leader) = self.leader.1.filter(|leader| *leader != node_id) else {
             return;
         };
         let Some(endpoint) = self.endpoint_of(leader) else {
@@ -76,7 +75,7 @@ impl State {
         let id = CallId(FIRST_CALL + self.registration.calls);
         self.registration.calls += 1;
         let level = self.image.finalized_level();
-        let question = peers::negotiated_request(self.own_registration(), "controller", level);
+        let request = peers::negotiated_request(self.own_registration(), "controller", level);
         self.registration.in_flight = Some(id);
         let deadline = now.instant + REQUEST_TIMEOUT;
         let call = Call {
@@ -85,19 +84,18 @@ impl State {
             endpoint,
             role: environment::Role::Controller,
             lane: Lane::ControllerRegistration,
-            request: question,
+            request,
             deadline,
         };
         effects.outputs.push(Output::Call(call));
     }
 
-    // RENAME local own endpoint
     fn own_registration(&self) -> ControllerRegistrationRequest {
-        let own = self.endpoint_of(self.settings.node_id);
-        let listener = own.map(|own| Listener {
+        let endpoint = self.endpoint_of(self.settings.node_id);
+        let listener = endpoint.map(|endpoint| Listener {
             name: (&*self.settings.listener_name).into(),
-            host: own.host.as_str().into(),
-            port: own.port,
+            host: endpoint.host.as_str().into(),
+            port: endpoint.port,
             security_protocol: self.settings.listener_protocol.0,
         });
         let features = supported_features()
@@ -116,8 +114,6 @@ impl State {
         }
     }
 
-    // RENAME local answer raw_response
-    // RENAME local again retry_at
     pub(super) fn on_registration_result(
         &mut self,
         now: Now,
@@ -128,11 +124,12 @@ impl State {
             return;
         }
         self.registration.in_flight = None;
-        let accepted = result.as_ref().is_ok_and(|answer| {
-            let response = peers::parse_response::<ControllerRegistrationRequest>(answer.clone());
+        let accepted = result.as_ref().is_ok_and(|raw_response| {
+            let response =
+                peers::parse_response::<ControllerRegistrationRequest>(raw_response.clone());
             response.is_ok_and(|response| response.error_code == ErrorCode::None.code())
         });
-        let again = now.instant + RETRY_BACKOFF;
-        self.registration.next_at = if accepted { Instant::NEVER } else { again };
+        let retry_at = now.instant + RETRY_BACKOFF;
+        self.registration.next_at = if accepted { Instant::NEVER } else { retry_at };
     }
 }

@@ -15,21 +15,18 @@ use crate::settings::ControllerStore;
 impl State {
     /// Returns the controllers' endpoints: the voters with KRaft, or all nodes that have a
     /// ZooKeeper session.
-    // RENAME local reached endpoints
-    // RENAME local all addresses
     pub(crate) fn controllers(&self) -> BTreeMap<BrokerId, Endpoint> {
         let ControllerStore::Zookeeper(store) = &self.store else {
             return self.settings.voters.clone();
         };
-        let all = store.addresses();
-        let reached = all.filter_map(|(id, address)| Some((id, self.endpoint(address)?)));
-        reached.collect()
+        let addresses = store.addresses();
+        let endpoints = addresses.filter_map(|(id, address)| Some((id, self.endpoint(address)?)));
+        endpoints.collect()
     }
 
     /// Returns the latest epoch, and its leader and endpoint if known. Reports no leader while
     /// another process holds this node's ID, because the active controller would confuse the two
     /// brokers.
-    // RENAME local reached leader_endpoint
     pub(crate) fn active_endpoint(&self) -> (ControllerEpoch, Option<(BrokerId, Endpoint)>) {
         let (epoch, leader) = self.leader();
         let has_id = match &self.store {
@@ -37,8 +34,8 @@ impl State {
             ControllerStore::Embedded(_) | ControllerStore::Memory(_) => true,
         };
         let leader = leader.filter(|_| has_id);
-        let reached = leader.and_then(|leader| Some((leader, self.endpoint_of(leader)?)));
-        (epoch, reached)
+        let leader_endpoint = leader.and_then(|leader| Some((leader, self.endpoint_of(leader)?)));
+        (epoch, leader_endpoint)
     }
 
     pub(super) fn endpoint_of(&self, controller: BrokerId) -> Option<Endpoint> {
@@ -60,14 +57,12 @@ impl State {
 
     /// Selects a controller's endpoint. Controllers are reached on the inter-broker listener, so
     /// the endpoint with this node's inter-broker listener name is preferred.
-    // RENAME local all endpoints
-    // RENAME local same preferred
     fn endpoint(&self, address: &BrokerAddress) -> Option<Endpoint> {
-        let all = &address.endpoints;
-        let same = all
+        let endpoints = &address.endpoints;
+        let preferred = endpoints
             .iter()
             .find(|endpoint| endpoint.name == self.settings.listener_name);
-        let endpoint = same.or_else(|| all.first())?;
+        let endpoint = preferred.or_else(|| endpoints.first())?;
         Some(Endpoint {
             host: endpoint.host.to_string(),
             port: endpoint.port,
@@ -77,7 +72,8 @@ impl State {
     /// Describes the nodes with a ZooKeeper session as a quorum, for DescribeQuorum. Each node's
     /// log end offset comes from its broker's heartbeats. Returns `None` on a standby.
     pub(crate) fn describe_sessions(&self) -> Option<QuorumDescription> {
-        let (ControllerStore::Zookeeper(store), Some(epoch)) = (&self.store, self.active) else {
+        let (ControllerStore::Zookeeper(store), Some(epoch)) = (&self.store, self.active_epoch)
+        else {
             return None;
         };
         let end = self.image.position().offset.next();
@@ -100,9 +96,8 @@ impl State {
 
     /// Handles the start or end of a broker's store session. A start needs no action, because a
     /// registration follows.
-    // RENAME session_changed on_session_changed
-    pub(super) fn session_changed(&mut self, now: Now, broker: BrokerId, up: bool) {
-        if !up && self.active.is_some() {
+    pub(super) fn on_session_changed(&mut self, now: Now, broker: BrokerId, up: bool) {
+        if !up && self.active_epoch.is_some() {
             tracing::warn!("the ZooKeeper session of broker {broker} has ended");
             self.driver
                 .push(Box::new(SessionEnded(broker)), now.instant);

@@ -10,21 +10,22 @@ use super::State;
 use crate::settings::ControllerStore;
 
 /// Maximum time that shutdown waits for the other controllers to learn of the resignation.
-// RENAME TRANSFER_MAX LEADERSHIP_TRANSFER_TIMEOUT
-const TRANSFER_MAX: Duration = Duration::from_millis(500);
+const LEADERSHIP_TRANSFER_TIMEOUT: Duration = Duration::from_millis(500);
 
 impl State {
     /// Resigns if active. `finish_stop` completes the shutdown after the leadership transfer.
     pub(super) fn begin_stop(&mut self, now: Now, effects: &mut Effects) {
-        self.stopping = Some(now.instant + TRANSFER_MAX);
-        self.contest_at = Instant::NEVER;
-        if let Some(epoch) = self.active {
+        self.stop_deadline = Some(now.instant + LEADERSHIP_TRANSFER_TIMEOUT);
+        self.campaign_at = Instant::NEVER;
+        if let Some(epoch) = self.active_epoch {
             self.store.as_store_mut().resign(now, epoch, effects);
         }
     }
 
     pub(super) fn finish_stop(&mut self, now: Now, out: &mut Vec<Output>) {
-        let Some(until) = self.stopping else { return };
+        let Some(until) = self.stop_deadline else {
+            return;
+        };
         let is_transferring = match &self.store {
             ControllerStore::Embedded(store) => store.is_handing_over(),
             ControllerStore::Zookeeper(store) => store.is_handing_over(),
@@ -33,8 +34,8 @@ impl State {
         if is_transferring && until > now.instant {
             return out.push(Output::WakeAt(until));
         }
-        self.stopping = None;
-        if self.active.is_some() {
+        self.stop_deadline = None;
+        if self.active_epoch.is_some() {
             // A closed store would commit nothing, so jobs would be retried forever.
             let mut effects = Effects::default();
             self.become_standby(&mut effects);

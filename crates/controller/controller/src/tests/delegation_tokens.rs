@@ -21,8 +21,8 @@ impl Fixture {
             request_principal: Some(encode_principal(&Principal::user(user)).expect("short")),
             client_host_address: Bytes::from_static(&[127, 0, 0, 1]),
         };
-        let answer = self.call(0, &envelope);
-        let data = answer.response_data.expect("an answer inside");
+        let response = self.call(0, &envelope);
+        let data = response.response_data.expect("an answer inside");
         decode_response::<R>(version, data).expect("a response").1
     }
 
@@ -36,60 +36,53 @@ fn token_is_renewable_up_to_max_lifetime_and_then_removed() {
     let directory = tempfile::tempdir().expect("a directory");
     let properties = Properties::parse(SETTINGS).expect("properties");
     let (config, _) = BrokerConfig::from_properties(&properties, "box").expect("settings");
-    let set = |settings: &mut ControllerSettings| settings.node = Some(Arc::new(config));
-    let mut bench = Fixture::start_with(directory.path(), 0, set);
-    let begun = bench.now.wall.0;
+    let configure = |settings: &mut ControllerSettings| settings.node = Some(Arc::new(config));
+    let mut fixture = Fixture::start_with(directory.path(), 0, configure);
+    let start_ms = fixture.now.wall.0;
     let create = CreateDelegationTokenRequest {
         max_lifetime_ms: -1,
         ..CreateDelegationTokenRequest::default()
     };
-    let refused = bench.call(3, &create);
+    let rejected = fixture.call(3, &create);
     let not_allowed = ErrorCode::DelegationTokenRequestNotAllowed.code();
     assert_eq!(
-        refused.error_code, not_allowed,
+        rejected.error_code, not_allowed,
         "the client is not authenticated"
     );
-    let token = bench.call_as("alice", 3, &create);
+    let token = fixture.call_as("alice", 3, &create);
     assert_eq!(token.error_code, 0);
     assert_eq!(token.principal_name.as_str(), "alice");
     let times = (token.expiry_timestamp_ms, token.max_timestamp_ms);
-    assert_eq!(times, (begun + 40_000, begun + 100_000));
+    assert_eq!(times, (start_ms + 40_000, start_ms + 100_000));
 
-    bench.advance_wall_clock(30_000);
+    fixture.advance_wall_clock(30_000);
     let renew = RenewDelegationTokenRequest {
         hmac: token.hmac.clone(),
         renew_period_ms: -1,
     };
-    let stranger = bench.call_as("bob", 2, &renew);
+    let other_user = fixture.call_as("bob", 2, &renew);
     let mismatch = ErrorCode::DelegationTokenOwnerMismatch.code();
-    assert_eq!(stranger.error_code, mismatch);
-    let renewed = bench.call_as("alice", 2, &renew);
-    assert_eq!(renewed.expiry_timestamp_ms, begun + 70_000);
-    bench.advance_wall_clock(39_000);
-    let renewed = bench.call_as("alice", 2, &renew);
-    assert_eq!(renewed.expiry_timestamp_ms, begun + 100_000, "the limit");
+    assert_eq!(other_user.error_code, mismatch);
+    let renewed = fixture.call_as("alice", 2, &renew);
+    assert_eq!(renewed.expiry_timestamp_ms, start_ms + 70_000);
+    fixture.advance_wall_clock(39_000);
+    let renewed = fixture.call_as("alice", 2, &renew);
+    assert_eq!(renewed.expiry_timestamp_ms, start_ms + 100_000, "the limit");
 
-    bench.advance_wall_clock(32_000);
+    fixture.advance_wall_clock(32_000);
     let expired = ErrorCode::DelegationTokenExpired.code();
-    assert_eq!(bench.call_as("alice", 2, &renew).error_code, expired);
-    let known = |bench: &Fixture| {
-        let image = bench.controller.image();
+    assert_eq!(fixture.call_as("alice", 2, &renew).error_code, expired);
+    let token_count = |fixture: &Fixture| {
+        let image = fixture.controller.image();
         image.security_and_quotas().delegation_tokens.len()
     };
-    assert_eq!(known(&bench), 1);
-    bench.advance(Duration::from_secs(60));
-    assert_eq!(known(&bench), 0);
+    assert_eq!(token_count(&fixture), 1);
+    fixture.advance(Duration::from_secs(60));
+    assert_eq!(token_count(&fixture), 0);
     let expire = ExpireDelegationTokenRequest {
         hmac: token.hmac,
         expiry_time_period_ms: -1,
     };
     let unknown = ErrorCode::DelegationTokenNotFound.code();
-    assert_eq!(bench.call_as("alice", 2, &expire).error_code, unknown);
+    assert_eq!(fixture.call_as("alice", 2, &expire).error_code, unknown);
 }
-// RENAME all bench fixture
-// RENAME all answer response
-// RENAME all refused rejected
-// RENAME all begun start_ms
-// RENAME all stranger other_user
-// RENAME all known token_count
-// RENAME all set configure

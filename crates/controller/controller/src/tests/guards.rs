@@ -8,28 +8,28 @@ use super::*;
 #[test]
 fn disconnected_broker_keeps_its_id_until_session_expires() {
     let directory = tempfile::tempdir().expect("a directory");
-    let mut bench = Fixture::start(directory.path(), 0);
-    let epoch = bench.register(3).broker_epoch;
-    bench.heartbeat(epoch);
+    let mut fixture = Fixture::start(directory.path(), 0);
+    let epoch = fixture.register(3).broker_epoch;
+    fixture.heartbeat(epoch);
     let duplicate = ErrorCode::DuplicateBrokerRegistration.code();
-    assert_eq!(bench.register(4).error_code, duplicate);
+    assert_eq!(fixture.register(4).error_code, duplicate);
     let ended = Event::Disconnected(ConnectionId(1));
-    bench.controller.on(bench.now, ended, &mut bench.out);
-    bench.process_outputs();
-    bench.advance(Duration::from_millis(2_999));
-    assert_eq!(bench.register(4).error_code, duplicate);
-    bench.advance(Duration::from_millis(1));
-    assert_eq!(bench.register(4).error_code, 0);
+    fixture.controller.on(fixture.now, ended, &mut fixture.out);
+    fixture.process_outputs();
+    fixture.advance(Duration::from_millis(2_999));
+    assert_eq!(fixture.register(4).error_code, duplicate);
+    fixture.advance(Duration::from_millis(1));
+    assert_eq!(fixture.register(4).error_code, 0);
 }
 
 #[test]
 fn delete_topics_fails_when_deletion_is_disabled() {
     let directory = tempfile::tempdir().expect("a directory");
     let disable = |settings: &mut ControllerSettings| settings.delete_topics = false;
-    let mut bench = Fixture::start_with(directory.path(), 0, disable);
-    let epoch = bench.register(3).broker_epoch;
-    bench.heartbeat(epoch);
-    let topic_id = bench.create("orders").topics[0].topic_id;
+    let mut fixture = Fixture::start_with(directory.path(), 0, disable);
+    let epoch = fixture.register(3).broker_epoch;
+    fixture.heartbeat(epoch);
+    let topic_id = fixture.create_topic("orders").topics[0].topic_id;
     let by_name = DeleteTopicsRequest {
         topic_names: vec!["orders".into()],
         ..DeleteTopicsRequest::default()
@@ -50,11 +50,9 @@ fn delete_topics_fails_when_deletion_is_disabled() {
         (6, &state(Some("orders"), Uuid::ZERO), disabled),
         (6, &state(None, topic_id), disabled),
     ] {
-        let answer = bench.call(version, request);
-        let codes: Vec<_> = answer.responses.iter().map(|it| it.error_code).collect();
+        let response = fixture.call(version, request);
+        let codes: Vec<_> = response.responses.iter().map(|it| it.error_code).collect();
         assert_eq!(codes, [error.code()], "version {version}");
     }
-    assert!(bench.controller.image().topic("orders").is_some());
+    assert!(fixture.controller.image().topic("orders").is_some());
 }
-// RENAME all bench fixture
-// RENAME all answer response

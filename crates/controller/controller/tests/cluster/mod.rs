@@ -23,14 +23,10 @@ use protocol::messages::create_topics::request::CreatableTopic;
 use protocol::{ErrorCode, Request, decode_response, encode_request};
 use types::{BrokerId, Now, PartitionIndex, TopicName, TopicPartition, Uuid};
 
-// RENAME REPORT_EVERY HEARTBEAT_INTERVAL
-const REPORT_EVERY: Duration = Duration::from_millis(100);
-// RENAME REGISTRATION REGISTRATION_VERSION
-const REGISTRATION: i16 = 4;
-// RENAME HEARTBEAT HEARTBEAT_VERSION
-const HEARTBEAT: i16 = 1;
-// RENAME CREATE CREATE_TOPICS_VERSION
-const CREATE: i16 = 7;
+const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(100);
+const REGISTRATION_VERSION: i16 = 4;
+const HEARTBEAT_VERSION: i16 = 1;
+const CREATE_TOPICS_VERSION: i16 = 7;
 
 pub(crate) fn controller_ids() -> [BrokerId; 3] {
     [BrokerId(1), BrokerId(2), BrokerId(3)]
@@ -74,16 +70,15 @@ impl Node for ControllerNode {
     }
 }
 
-// RENAME controller open_controller
-fn controller(id: BrokerId, ports: &SimEnvironment) -> ControllerNode {
-    let disk: Arc<dyn Disk> = Arc::new(ports.disk.clone());
-    let now = ports.clock.now();
+fn open_controller(id: BrokerId, env: &SimEnvironment) -> ControllerNode {
+    let disk: Arc<dyn Disk> = Arc::new(env.disk.clone());
+    let now = env.clock.now();
     let files = Arc::new(FileCache::new(Arc::clone(&disk), 100));
     let identity = ClusterIdentity {
         cluster_id: None,
         node_id: id,
     };
-    let directory = LogDirectory::open(files, &ports.entropy, Path::new("/data"), &identity);
+    let directory = LogDirectory::open(files, &env.entropy, Path::new("/data"), &identity);
     let directory = directory.expect("a directory");
     let partition = TopicPartition {
         topic: TopicName::trusted("__cluster_metadata"),
@@ -97,7 +92,7 @@ fn controller(id: BrokerId, ports: &SimEnvironment) -> ControllerNode {
     let opened = directory.open_metadata_log(&partition, topic_id, Arc::new(config), now);
     let (log, _) = opened.expect("a log");
     let mut incarnation = [0; 16];
-    ports.entropy.fill(&mut incarnation);
+    env.entropy.fill(&mut incarnation);
     let voters: BTreeMap<_, _> = controller_ids().map(|id| (id, endpoint(id))).into();
     let mut settings = ControllerSettings::new(
         id,
@@ -107,7 +102,7 @@ fn controller(id: BrokerId, ports: &SimEnvironment) -> ControllerNode {
         format!("cluster-of-{id}"),
     );
     settings.snapshot_after_bytes = 3_000;
-    let entropy = Arc::new(ports.entropy.clone());
+    let entropy = Arc::new(env.entropy.clone());
     let mut out = Vec::new();
     let controller = Controller::embedded(settings, disk, entropy, log, now, &mut out);
     assert!(out.is_empty(), "nothing happens before the first tick");
@@ -156,14 +151,14 @@ impl StubBroker {
         now: Now,
         version: i16,
         request: &R,
-        asked: PendingRequest,
+        pending: PendingRequest,
         out: &mut Vec<Output>,
     ) {
         let id = CallId(state.next_call);
         state.next_call += 1;
         let correlation = i32::try_from(id.0).expect("few");
         let peer = controller_ids()[state.target % 3];
-        state.calls.insert(id, (state.target, asked));
+        state.calls.insert(id, (state.target, pending));
         out.push(Output::Call(Call {
             id,
             peer,
@@ -187,7 +182,7 @@ impl StubBroker {
                 self.call(
                     state,
                     now,
-                    REGISTRATION,
+                    REGISTRATION_VERSION,
                     &request,
                     PendingRequest::Registration,
                     out,
@@ -203,7 +198,7 @@ impl StubBroker {
                 self.call(
                     state,
                     now,
-                    HEARTBEAT,
+                    HEARTBEAT_VERSION,
                     &request,
                     PendingRequest::Heartbeat,
                     out,
@@ -230,38 +225,39 @@ impl StubBroker {
         self.call(
             state,
             now,
-            CREATE,
+            CREATE_TOPICS_VERSION,
             &request,
             PendingRequest::Topic(name),
             out,
         );
     }
 
-    fn handle_response(&self, state: &mut StubState, asked: &PendingRequest, bytes: Bytes) {
+    fn handle_response(&self, state: &mut StubState, pending: &PendingRequest, bytes: Bytes) {
         let not_controller = ErrorCode::NotController.code();
-        match asked {
+        match pending {
             PendingRequest::Registration => {
-                let answer = decode_response::<BrokerRegistrationRequest>(REGISTRATION, bytes);
-                let (_, answer) = answer.expect("a response");
-                match answer.error_code {
-                    0 => state.epoch = Some(answer.broker_epoch),
+                let response =
+                    decode_response::<BrokerRegistrationRequest>(REGISTRATION_VERSION, bytes);
+                let (_, response) = response.expect("a response");
+                match response.error_code {
+                    0 => state.epoch = Some(response.broker_epoch),
                     code if code == not_controller => state.target += 1,
                     _ => {}
                 }
             }
             PendingRequest::Heartbeat => {
-                let answer = decode_response::<BrokerHeartbeatRequest>(HEARTBEAT, bytes);
-                let (_, answer) = answer.expect("a response");
-                if answer.error_code == not_controller {
+                let response = decode_response::<BrokerHeartbeatRequest>(HEARTBEAT_VERSION, bytes);
+                let (_, response) = response.expect("a response");
+                if response.error_code == not_controller {
                     state.target += 1;
-                } else if answer.error_code == ErrorCode::StaleBrokerEpoch.code() {
+                } else if response.error_code == ErrorCode::StaleBrokerEpoch.code() {
                     state.epoch = None;
                 }
             }
             PendingRequest::Topic(name) => {
-                let answer = decode_response::<CreateTopicsRequest>(CREATE, bytes);
-                let (_, answer) = answer.expect("a response");
-                let code = answer.topics[0].error_code;
+                let response = decode_response::<CreateTopicsRequest>(CREATE_TOPICS_VERSION, bytes);
+                let (_, response) = response.expect("a response");
+                let code = response.topics[0].error_code;
                 if code == 0 || code == ErrorCode::TopicAlreadyExists.code() {
                     state
                         .shared
@@ -321,11 +317,11 @@ impl Node for StubBroker {
         let Event::CallCompleted(call, result) = event else {
             return;
         };
-        let Some((target, asked)) = state.calls.remove(&call) else {
+        let Some((target, pending)) = state.calls.remove(&call) else {
             return;
         };
         match result {
-            Ok(answer) => self.handle_response(&mut state, &asked, answer.frame),
+            Ok(response) => self.handle_response(&mut state, &pending, response.frame),
             Err(
                 CallError::Refused
                 | CallError::Disconnected
@@ -340,24 +336,24 @@ impl Node for StubBroker {
     fn tick(&self, now: Now, out: &mut Vec<Output>) {
         let mut state = self.state.lock().expect("sound");
         if state.cluster_id.is_none() {
-            let known = state.shared.lock().expect("sound").cluster_id.clone();
-            state.cluster_id = known;
+            let cluster_id = state.shared.lock().expect("sound").cluster_id.clone();
+            state.cluster_id = cluster_id;
         }
-        let reports = state
+        let is_heartbeat_pending = state
             .calls
             .values()
-            .any(|(_, asked)| !matches!(asked, PendingRequest::Topic(_)));
-        if !reports {
+            .any(|(_, pending)| !matches!(pending, PendingRequest::Topic(_)));
+        if !is_heartbeat_pending {
             self.register_or_heartbeat(&mut state, now, out);
         }
-        let wants = state
+        let is_create_pending = state
             .calls
             .values()
-            .any(|(_, asked)| matches!(asked, PendingRequest::Topic(_)));
-        if state.creates_topics && state.epoch.is_some() && !wants {
+            .any(|(_, pending)| matches!(pending, PendingRequest::Topic(_)));
+        if state.creates_topics && state.epoch.is_some() && !is_create_pending {
             self.create_topic(&mut state, now, out);
         }
-        out.push(Output::WakeAt(now.instant + REPORT_EVERY));
+        out.push(Output::WakeAt(now.instant + HEARTBEAT_INTERVAL));
     }
 }
 
@@ -392,7 +388,7 @@ impl Cluster {
 
     pub(crate) fn start(&mut self, id: BrokerId) {
         let process = self.process(id);
-        let ports = self.simulation.environment(process);
+        let env = self.simulation.environment(process);
         let listener = SimListener {
             name: "CONTROLLER".into(),
             endpoint: endpoint(id),
@@ -400,12 +396,13 @@ impl Cluster {
             has_sasl: false,
         };
         let node: Arc<dyn Node> = if controller_ids().contains(&id) {
-            let held = controller(id, &ports);
-            self.controllers.insert(id, Arc::clone(&held.controller));
-            Arc::new(held)
+            let controller_node = open_controller(id, &env);
+            self.controllers
+                .insert(id, Arc::clone(&controller_node.controller));
+            Arc::new(controller_node)
         } else {
             let mut incarnation = [0; 16];
-            ports.entropy.fill(&mut incarnation);
+            env.entropy.fill(&mut incarnation);
             let state = StubState {
                 incarnation: Uuid(incarnation),
                 epoch: None,
@@ -488,16 +485,16 @@ impl Cluster {
 
     pub(crate) fn run_until(
         &mut self,
-        what: &str,
+        description: &str,
         limit: Duration,
         done: impl Fn(&Self) -> bool,
     ) -> Duration {
         let began = self.simulation.now();
         while !done(self) {
-            let passed = self.simulation.now().since(began);
+            let elapsed = self.simulation.now().since(began);
             assert!(
-                passed < limit,
-                "not within {limit:?}: {what}\n{}",
+                elapsed < limit,
+                "not within {limit:?}: {description}\n{}",
                 self.describe()
             );
             self.simulation.run_for(Duration::from_millis(1));
@@ -537,12 +534,3 @@ impl Cluster {
         complete && same && images.len() == 3
     }
 }
-// RENAME all ports env
-// RENAME all asked pending
-// RENAME all answer response
-// RENAME all known cluster_id
-// RENAME all reports is_heartbeat_pending
-// RENAME all wants is_create_pending
-// RENAME all held controller_node
-// RENAME all what description
-// RENAME all passed elapsed

@@ -51,7 +51,7 @@ impl Embedded {
             queue.extend(more);
         }
         if !self.failed {
-            self.maybe_store(now, effects);
+            self.maybe_store_state(now, effects);
         }
         if let Err(error) = self.maybe_flush(now, effects) {
             self.fail(&error, effects);
@@ -91,7 +91,7 @@ impl Embedded {
                 // The vote was made durable before votes were requested. Only a sole voter, or the
                 // first leader of a cluster (which chooses the cluster ID), has unsaved changes
                 // here.
-                self.store_blocking()?;
+                self.store_state_blocking()?;
                 let leader = self.settings.node;
                 self.log
                     .append_leader_change(epoch, leader, &voters, &granting, now)?;
@@ -101,7 +101,7 @@ impl Embedded {
             Action::AppendFetched => return self.append_fetched(now),
             Action::Truncate(to) => {
                 self.log.truncate(to, now)?;
-                self.limit_flush(to);
+                self.cap_in_flight_flush(to);
                 return Ok(LogChange::Truncated);
             }
             Action::WriteSnapshotChunk {
@@ -173,15 +173,14 @@ impl Embedded {
         );
         let records = self.log.install_snapshot(snapshot, now)?;
         self.update_metadata_version(&records);
-        self.limit_flush(Offset::ZERO);
+        self.cap_in_flight_flush(Offset::ZERO);
         effects.events.push(snapshot_event(snapshot, records));
         Ok(LogChange::Truncated)
     }
 
     /// Lowers the end offset of the in-flight flush after a truncation, because the flush does not
     /// cover records that replace the truncated ones.
-    // RENAME limit_flush cap_in_flight_flush
-    fn limit_flush(&mut self, to: Offset) {
+    fn cap_in_flight_flush(&mut self, to: Offset) {
         if let Some((_, up_to)) = &mut self.flush {
             *up_to = to.min(*up_to);
         }
@@ -211,11 +210,11 @@ impl Embedded {
             let last_offset = batch.last_offset;
             self.update_metadata_version(&batch.records);
             effects.events.push(StoreEvent::Batch(batch));
-            while let Some((ticket, last)) = self.pending.front().copied() {
+            while let Some((ticket, last)) = self.pending_commits.front().copied() {
                 if last > last_offset {
                     break;
                 }
-                self.pending.pop_front();
+                self.pending_commits.pop_front();
                 effects.events.push(StoreEvent::Committed {
                     ticket,
                     last_offset: last,
@@ -236,7 +235,7 @@ impl Embedded {
     }
 
     fn report_leadership_lost(&mut self, effects: &mut Effects) {
-        for (ticket, _) in self.pending.drain(..) {
+        for (ticket, _) in self.pending_commits.drain(..) {
             effects.events.push(StoreEvent::OutcomeUnknown { ticket });
         }
         if let Some(epoch) = self.elected_epoch.take() {
@@ -267,8 +266,8 @@ impl Embedded {
         };
         let id = CallId(self.next_call);
         self.next_call += 1;
-        let what = wire::Api::of(request);
-        let lane = match what {
+        let api = wire::Api::of(request);
+        let lane = match api {
             wire::Api::Fetch | wire::Api::FetchSnapshot => Lane::Metadata,
             wire::Api::Vote | wire::Api::BeginQuorumEpoch | wire::Api::EndQuorumEpoch => {
                 Lane::Control
@@ -277,8 +276,8 @@ impl Embedded {
         // The wait is capped as in Kafka, because health checks treat a voter that has not fetched
         // for a few seconds as missing.
         let wait = (self.settings.fetch_timeout / 2).min(Duration::from_millis(500));
-        let question = wire::build_request(request, to, wait, &self.settings, self.level);
-        self.calls.insert(id, PendingRequest { tag, api: what });
+        let outgoing = wire::build_request(request, to, wait, &self.settings, self.level);
+        self.calls.insert(id, PendingRequest { tag, api });
         let deadline = now.instant + self.quorum.request_timeout(now.instant, request);
         effects.outputs.push(Output::Call(Call {
             id,
@@ -286,7 +285,7 @@ impl Embedded {
             endpoint,
             role: environment::Role::Controller,
             lane,
-            request: question,
+            request: outgoing,
             deadline,
         }));
     }
@@ -301,8 +300,8 @@ impl Embedded {
         if self.failed {
             return;
         }
-        let answer = match result {
-            Ok(answer) => wire::decode_response(pending.api, answer.clone()).map_err(|error| {
+        let decoded = match result {
+            Ok(decoded) => wire::decode_response(pending.api, decoded.clone()).map_err(|error| {
                 tracing::warn!(
                     "cannot decode the response of another controller: {error}. Check that all \
                      controllers run a supported release"
@@ -315,7 +314,7 @@ impl Embedded {
             Err(CallError::Unsupported) => Err(Failure::Unsupported),
         };
         let mut actions = Vec::new();
-        match answer {
+        match decoded {
             Ok((response, payload)) => {
                 self.payload = payload;
                 let quorum = &mut self.quorum;
@@ -336,6 +335,3 @@ enum LogChange {
     Appended,
     Truncated,
 }
-// RENAME all what api
-// RENAME all question outgoing
-// RENAME all answer decoded

@@ -133,25 +133,24 @@ pub(crate) fn snapshot_batches(
 
 impl Checkpoints {
     /// Lists the snapshots in a directory and deletes unfinished ones.
-    // RENAME local found snapshots
     pub(crate) fn find(disk: &dyn Disk, directory: &Path) -> io::Result<Self> {
         let entries = match disk.list(directory) {
             Ok(entries) => entries,
             Err(error) if error.kind() == io::ErrorKind::NotFound => Vec::new(),
             Err(error) => return Err(error),
         };
-        let mut found = Vec::new();
+        let mut snapshots = Vec::new();
         for entry in entries {
             if entry.name.ends_with(PART_SUFFIX) {
                 disk.remove_file(&directory.join(&entry.name))?;
             } else if let Some(snapshot) = parse_file_name(&entry.name) {
-                found.push(snapshot);
+                snapshots.push(snapshot);
             }
         }
-        found.sort_by_key(|snapshot| snapshot.offset);
+        snapshots.sort_by_key(|snapshot| snapshot.offset);
         Ok(Self {
             directory: directory.to_owned(),
-            snapshots: found,
+            snapshots,
         })
     }
 
@@ -235,8 +234,7 @@ impl Checkpoints {
     }
 
     /// Makes a fully fetched snapshot durable and registers it.
-    // RENAME finish_parts finish_fetched_snapshot
-    pub(crate) fn finish_parts(
+    pub(crate) fn finish_fetched_snapshot(
         &mut self,
         disk: &Arc<dyn Disk>,
         snapshot: LogPosition,
@@ -263,9 +261,8 @@ impl Checkpoints {
     }
 
     /// Registers a snapshot that is durable.
-    // RENAME local found existing
     pub(crate) fn add(&mut self, snapshot: LogPosition) {
-        self.snapshots.retain(|found| *found != snapshot);
+        self.snapshots.retain(|existing| *existing != snapshot);
         self.snapshots.push(snapshot);
         self.snapshots.sort_by_key(|snapshot| snapshot.offset);
     }
@@ -327,12 +324,12 @@ pub(crate) fn read_bootstrap_metadata(
         offset: Offset::ZERO,
         epoch: LeaderEpoch(0),
     };
-    let places = [
+    let paths = [
         directory.parent().map(|it| it.join("bootstrap.checkpoint")),
         Some(directory.join(file_name(first))),
     ];
     let mut formatted = BootstrapMetadata::default();
-    for path in places.into_iter().flatten() {
+    for path in paths.into_iter().flatten() {
         if !formatted.features.is_empty() {
             break;
         }
@@ -413,18 +410,18 @@ mod tests {
         .expect("written");
         let mut checkpoints = Checkpoints::find(&disk, directory).expect("readable");
         assert_eq!(checkpoints.latest(), None);
-        let known = checkpoints.voter_records(&disk).expect("readable");
-        assert_eq!(known.latest_before(Offset(9)), voters);
+        let stored = checkpoints.voter_records(&disk).expect("readable");
+        assert_eq!(stored.latest_before(Offset(9)), voters);
         let mut records = [feature("metadata.version", 30)].into_iter();
-        let kept = known.latest_before(Offset(9));
+        let kept = stored.latest_before(Offset(9));
         let shared: Arc<dyn Disk> = Arc::new(disk.clone());
         let commit = checkpoints.write(&shared, at(9), Timestamp(8), &kept, &mut records);
         commit.and_then(|commit| commit.run()).expect("written");
         checkpoints.add(at(9));
         checkpoints.remove_older(&disk).expect("removed");
         assert_eq!(checkpoints.latest(), Some(at(9)));
-        let known = checkpoints.voter_records(&disk).expect("readable");
-        assert_eq!(known.latest_before(Offset(10)), voters);
+        let stored = checkpoints.voter_records(&disk).expect("readable");
+        assert_eq!(stored.latest_before(Offset(10)), voters);
         assert_eq!(checkpoints.read(&disk, at(9)).expect("readable").len(), 1);
     }
 
@@ -441,7 +438,7 @@ mod tests {
             feature("group.version", 1),
             alice.clone().into(),
         ];
-        for place in [
+        for path in [
             "/data/bootstrap.checkpoint",
             "/data/log/00000000000000000000-0000000000.checkpoint",
         ] {
@@ -449,7 +446,7 @@ mod tests {
             disk.create_dir_all(directory).expect("a directory");
             let read = || read_bootstrap_metadata(&disk, directory).expect("readable");
             assert_eq!(read(), BootstrapMetadata::default());
-            disk.write_atomically(Path::new(place), &encode_snapshot(&[], &records))
+            disk.write_atomically(Path::new(path), &encode_snapshot(&[], &records))
                 .expect("written");
             let found = [("group.version", 1), ("metadata.version", 27)];
             let expected = BootstrapMetadata {
@@ -457,18 +454,11 @@ mod tests {
                 scram_users: vec![alice.clone()],
             };
             assert_eq!(read(), expected);
-            let mut damaged = encode_snapshot(&[], &records);
-            damaged[100] ^= 1;
-            disk.write_atomically(Path::new(place), &damaged)
+            let mut corrupt = encode_snapshot(&[], &records);
+            corrupt[100] ^= 1;
+            disk.write_atomically(Path::new(path), &corrupt)
                 .expect("written");
-            assert!(
-                read_bootstrap_metadata(&disk, directory).is_err(),
-                "{place}"
-            );
+            assert!(read_bootstrap_metadata(&disk, directory).is_err(), "{path}");
         }
     }
 }
-// RENAME all places paths
-// RENAME all place path
-// RENAME all damaged corrupt
-// RENAME all known stored

@@ -34,14 +34,16 @@ impl Embedded {
 
     /// Reports this member as lagging while its flush is overdue, because it does not count toward
     /// a majority then.
-    // RENAME show_overdue_flush report_overdue_flush_as_lag
-    pub(super) fn show_overdue_flush(&self, now: Now, description: &mut QuorumDescription) {
+    pub(super) fn report_overdue_flush_as_lag(
+        &self,
+        now: Now,
+        description: &mut QuorumDescription,
+    ) {
         let mut voters = description.voters.iter_mut();
-        let own = voters.find(|it| it.replica == self.settings.node);
-        if let (Some(own), Some(_)) = (own, self.overdue_flush(now)) {
-            own.log_end_offset = Some(LogView::flushed_end(&self.log));
-            own.last_caught_up = Some(self.flush_began_at);
+        let local = voters.find(|it| it.replica == self.settings.node);
+        if let (Some(local), Some(_)) = (local, self.overdue_flush(now)) {
+            local.log_end_offset = Some(LogView::flushed_end(&self.log));
+            local.last_caught_up = Some(self.flush_began_at);
         }
     }
 }
-// RENAME all own local

@@ -67,14 +67,14 @@ impl LogView for MetadataLog {
         self.log.flushed_end().min(self.end)
     }
 
-    // RENAME local known candidate
-    // RENAME local found found_epoch
     fn epoch_end(&self, epoch: LeaderEpoch) -> Option<LogPosition> {
-        let after = self.epochs.partition_point(|(known, _)| *known <= epoch);
-        let (found, _) = *self.epochs.get(after.checked_sub(1)?)?;
+        let after = self
+            .epochs
+            .partition_point(|(candidate, _)| *candidate <= epoch);
+        let (found_epoch, _) = *self.epochs.get(after.checked_sub(1)?)?;
         let offset = self.epochs.get(after).map_or(self.end, |(_, start)| *start);
         Some(LogPosition {
-            epoch: found,
+            epoch: found_epoch,
             offset,
         })
     }
@@ -103,22 +103,22 @@ impl MetadataLog {
             }
             None => None,
         };
-        let covered = snapshot.as_ref().map_or(Offset::ZERO, |(at, _)| at.offset);
-        if log.log_end_offset() < covered {
+        let snapshot_end = snapshot.as_ref().map_or(Offset::ZERO, |(at, _)| at.offset);
+        if log.log_end_offset() < snapshot_end {
             // The process stopped after fetching a snapshot from the leader but before resetting
             // the log.
-            log.truncate_fully_and_start_at(covered, now)?;
+            log.truncate_fully_and_start_at(snapshot_end, now)?;
         }
-        if log.log_start_offset() > covered {
+        if log.log_start_offset() > snapshot_end {
             return Err(EmbeddedError::MissingSnapshot {
                 directory,
                 log_start: log.log_start_offset(),
-                snapshot_end: covered,
+                snapshot_end,
             });
         }
         // The process may have stopped after writing the snapshot but before advancing the log
         // start offset.
-        log.advance_log_start(covered, now)?;
+        log.advance_log_start(snapshot_end, now)?;
         let end = log.log_end_offset();
         let voters = checkpoints.voter_records(&*disk)?;
         let mut loaded = Self {
@@ -133,7 +133,7 @@ impl MetadataLog {
             snapshot_is_corrupt: false,
             removal_due: now.instant,
         };
-        loaded.scan(covered).map_err(|error| match error {
+        loaded.scan(snapshot_end).map_err(|error| match error {
             EmbeddedError::Log(error @ LogError::Corrupt { .. }) => {
                 unrecoverable_corruption(&directory, &error)
             }
@@ -150,7 +150,7 @@ impl MetadataLog {
         Ok((loaded, snapshot))
     }
 
-    fn scan(&mut self, covered: Offset) -> Result<(), EmbeddedError> {
+    fn scan(&mut self, snapshot_end: Offset) -> Result<(), EmbeddedError> {
         let mut from = self.log.log_start_offset();
         while from < self.end {
             let request = ReadRequest {
@@ -165,7 +165,7 @@ impl MetadataLog {
                 let batch = batch.map_err(|error| EmbeddedError::Corrupt(error.to_string()))?;
                 self.track_epoch(batch.header().leader_epoch, batch.header().base_offset);
                 self.voters.collect_from(&batch, batch.header().base_offset);
-                if batch.header().base_offset >= covered {
+                if batch.header().base_offset >= snapshot_end {
                     self.bytes_since_snapshot += batch.bytes().len() as u64;
                     let decoded = decode_batch(&batch);
                     let decoded =
@@ -221,7 +221,7 @@ impl MetadataLog {
         now: Now,
     ) -> Result<Offset, EmbeddedError> {
         let batch =
-            Batch::first(bytes).map_err(|error| EmbeddedError::Corrupt(error.to_string()))?;
+            Batch::parse_first(bytes).map_err(|error| EmbeddedError::Corrupt(error.to_string()))?;
         let header = *batch.header();
         self.log
             .append_as_leader(&[LeaderBatch::trusted(&batch)], epoch, now)?;
@@ -283,31 +283,30 @@ impl MetadataLog {
 
     /// Appends batches fetched from the leader. Appends nothing if any batch is corrupt or does not
     /// continue the log.
-    // RENAME local found base_offset
     pub(crate) fn append_fetched(&mut self, bytes: Bytes, now: Now) -> Result<(), EmbeddedError> {
-        let damaged = |reason: String| EmbeddedError::InvalidRecords(reason);
+        let invalid = |reason: String| EmbeddedError::InvalidRecords(reason);
         let mut batches = Vec::new();
         let mut next = self.end;
         for batch in Batch::split_lenient(bytes) {
-            let batch = batch.map_err(|error| damaged(error.to_string()))?;
+            let batch = batch.map_err(|error| invalid(error.to_string()))?;
             batch
                 .verify_crc()
-                .map_err(|error| damaged(error.to_string()))?;
+                .map_err(|error| invalid(error.to_string()))?;
             if batch.header().base_offset != next {
-                let found = batch.header().base_offset;
-                return Err(damaged(format!(
-                    "a batch begins at offset {found}, but the next offset is {next}"
+                let base_offset = batch.header().base_offset;
+                return Err(invalid(format!(
+                    "a batch begins at offset {base_offset}, but the next offset is {next}"
                 )));
             }
-            let decoded = decode_batch(&batch).map_err(|error| damaged(error.to_string()))?;
+            let decoded = decode_batch(&batch).map_err(|error| invalid(error.to_string()))?;
             next = batch.header().next_offset();
             batches.push((batch, decoded));
         }
-        let whole: Vec<_> = batches.iter().map(|(batch, _)| batch.clone()).collect();
-        if whole.is_empty() {
-            return Err(damaged("the leader sent no complete batch".to_owned()));
+        let complete: Vec<_> = batches.iter().map(|(batch, _)| batch.clone()).collect();
+        if complete.is_empty() {
+            return Err(invalid("the leader sent no complete batch".to_owned()));
         }
-        self.log.append_as_follower(&whole, now)?;
+        self.log.append_as_follower(&complete, now)?;
         for (batch, decoded) in batches {
             self.track_appended_batch(&batch, decoded);
         }
@@ -337,7 +336,7 @@ impl MetadataLog {
         now: Now,
     ) -> Result<Vec<Record>, EmbeddedError> {
         let disk = Arc::clone(&self.disk);
-        self.checkpoints.finish_parts(&disk, snapshot)?;
+        self.checkpoints.finish_fetched_snapshot(&disk, snapshot)?;
         let records = self.checkpoints.read(&*disk, snapshot)?;
         self.voters = self.checkpoints.voter_records(&*disk)?;
         self.log.truncate_fully_and_start_at(snapshot.offset, now)?;
@@ -410,7 +409,7 @@ impl MetadataLog {
     /// snapshot can delete the corrupt segment.
     pub(crate) fn finish_scrub(&mut self, scrub: &Scrub) -> Result<ScrubOutcome, LogError> {
         let scrubbed = self.log.finish_scrub(scrub)?;
-        if scrubbed.found.is_some() {
+        if scrubbed.new_corrupt_offsets.is_some() {
             self.log.roll_before_next_append();
         }
         Ok(scrubbed)
@@ -495,6 +494,3 @@ fn unrecoverable_corruption(directory: &Path, error: &dyn fmt::Display) -> Embed
         directory.display()
     ))
 }
-// RENAME all damaged invalid
-// RENAME all whole complete
-// RENAME all covered snapshot_end

@@ -168,8 +168,7 @@ pub struct Embedded {
     pub(crate) level: Option<MetadataVersion>,
     pub(crate) files: StateFiles,
     /// In-flight commits, each with the offset of its last record.
-    // RENAME pending pending_commits
-    pub(crate) pending: VecDeque<(Ticket, Offset)>,
+    pub(crate) pending_commits: VecDeque<(Ticket, Offset)>,
     state_writer: StateWriter,
     pending_snapshot: Option<PendingSnapshot>,
     /// Earliest time at which a failed snapshot may be retried.
@@ -180,8 +179,7 @@ pub struct Embedded {
     flush_began_at: Instant,
     pub(crate) next_job: u64,
     pub(crate) scrubbing: ScrubState,
-    // RENAME missing missing_voters
-    missing: MissingVoters,
+    missing_voters: MissingVoters,
     pub(crate) calls: BTreeMap<CallId, PendingRequest>,
     pub(crate) next_call: u64,
     /// Records or snapshot bytes of the response that is being handled.
@@ -192,7 +190,7 @@ pub struct Embedded {
     pub(crate) failed: bool,
 }
 
-fn quorum_settings(settings: &EmbeddedSettings, may_found: bool) -> QuorumSettings {
+fn quorum_settings(settings: &EmbeddedSettings, may_bootstrap: bool) -> QuorumSettings {
     QuorumSettings {
         node: settings.node,
         voters: settings.voters.keys().copied().collect(),
@@ -201,7 +199,7 @@ fn quorum_settings(settings: &EmbeddedSettings, may_found: bool) -> QuorumSettin
         fetch_timeout: settings.fetch_timeout,
         retry_backoff: settings.retry_backoff,
         proposed_cluster_id: settings.proposed_cluster_id.clone(),
-        may_bootstrap: may_found,
+        may_bootstrap,
         seed: settings.seed,
     }
 }
@@ -223,27 +221,27 @@ impl Embedded {
         let membership = files.load_membership(&*disk)?;
         let formatted = checkpoint::read_bootstrap_metadata(&*disk, &directory)?;
         let (log, snapshot) = MetadataLog::load(disk, log, directory.clone(), now)?;
-        let may_found = !log.is_blank() || settings.existing_partition_dir.is_none();
-        if !may_found {
+        let may_bootstrap = !log.is_blank() || settings.existing_partition_dir.is_none();
+        if !may_bootstrap {
             handle_lost_log(&settings)?;
         }
         if election.is_none() {
             log.create_directory(&directory)?;
         }
         let mut election = election.unwrap_or_default();
-        let written = quorum_core::LogView::end(&log).epoch;
-        if election.epoch < written {
+        let log_epoch = quorum_core::LogView::end(&log).epoch;
+        if election.epoch < log_epoch {
             // The log has a newer epoch than the state file, so the file was lost. That epoch has
             // already had a leader.
             election = ElectionState {
-                epoch: written,
+                epoch: log_epoch,
                 leader: None,
                 voted: None,
             };
         }
         let mut membership = recover_membership(membership, &settings, &election, &log)?;
-        membership.has_voting_rights &= may_found;
-        let quorum_settings = quorum_settings(&settings, may_found);
+        membership.has_voting_rights &= may_bootstrap;
+        let quorum_settings = quorum_settings(&settings, may_bootstrap);
         let durable_epoch = election.epoch;
         let quorum = Quorum::new(quorum_settings, election, membership, now.instant);
         let scrubbing = ScrubState::new(settings.scrub_interval, now.instant);
@@ -255,14 +253,14 @@ impl Embedded {
             log,
             bootstrap_metadata: formatted,
             files,
-            pending: VecDeque::new(),
+            pending_commits: VecDeque::new(),
             state_writer: StateWriter::new(durable_epoch),
             pending_snapshot: None,
             snapshot_retry_at: now.instant,
             flush: None,
             flush_began_at: now.instant,
             next_job: 0,
-            missing: MissingVoters::default(),
+            missing_voters: MissingVoters::default(),
             calls: BTreeMap::new(),
             next_call: 0,
             payload: None,
@@ -304,7 +302,7 @@ impl Embedded {
     #[must_use]
     pub fn describe(&self, now: Now) -> Option<QuorumDescription> {
         let mut description = self.quorum.describe(now.instant, &self.log)?;
-        self.show_overdue_flush(now, &mut description);
+        self.report_overdue_flush_as_lag(now, &mut description);
         Some(description)
     }
 
@@ -335,7 +333,10 @@ impl Embedded {
             is_log_empty: quorum_core::LogView::end(&self.log).offset == Offset::ZERO,
         };
         let voters = &self.settings.voters;
-        if let Some(line) = self.missing.poll_warning(now.instant, status, voters) {
+        if let Some(line) = self
+            .missing_voters
+            .poll_warning(now.instant, status, voters)
+        {
             tracing::warn!("{line}");
         }
     }
@@ -343,7 +344,7 @@ impl Embedded {
     /// Flushes and closes the log. The member no longer participates in the quorum.
     pub fn close(&mut self) -> Result<(), EmbeddedError> {
         if !std::mem::replace(&mut self.failed, true) {
-            self.store_blocking()?;
+            self.store_state_blocking()?;
         }
         Ok(self.log.close()?)
     }
@@ -378,9 +379,9 @@ fn recover_membership(
 ) -> Result<Membership, EmbeddedError> {
     // A directory created by Kafka has no `voter-state` file. Its contents show whether the node
     // still remembers its votes.
-    let full = !log.is_blank() || election.voted.is_some();
+    let has_state = !log.is_blank() || election.voted.is_some();
     let mut membership = stored.unwrap_or(Membership {
-        has_voting_rights: full,
+        has_voting_rights: has_state,
         ..Membership::default()
     });
     membership.has_voting_rights |= election.voted.is_some();
@@ -445,7 +446,7 @@ impl Store for Embedded {
         }
         match self.log.append(self.quorum.epoch(), records, now) {
             Ok(last_offset) => {
-                self.pending.push_back((ticket, last_offset));
+                self.pending_commits.push_back((ticket, last_offset));
                 let mut actions = Vec::new();
                 self.quorum
                     .on_appended(now.instant, &self.log, &mut actions);
@@ -516,7 +517,7 @@ impl Store for Embedded {
         effects: &mut Effects,
     ) -> bool {
         let Some((_, up_to)) = self.flush.filter(|(pending, _)| *pending == job) else {
-            return self.on_stored(now, job, result, effects)
+            return self.on_state_stored(now, job, result, effects)
                 || self.on_snapshot_flushed(now, job, result)
                 || self.on_scrubbed(now, job, result, effects);
         };
@@ -546,7 +547,8 @@ impl Store for Embedded {
             return false;
         };
         if let Some(voter) = self.quorum.request_destination(pending.tag) {
-            self.missing.record_result(voter, result.as_ref().err());
+            self.missing_voters
+                .record_result(voter, result.as_ref().err());
         }
         self.handle_response(now, pending, result, effects);
         self.log_missing_voters(now);
@@ -582,6 +584,3 @@ impl Store for Embedded {
         }
     }
 }
-// RENAME all may_found may_bootstrap
-// RENAME all full has_state
-// RENAME all written log_epoch

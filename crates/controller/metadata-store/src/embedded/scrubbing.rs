@@ -38,10 +38,12 @@ pub(crate) struct ScrubState {
 impl ScrubState {
     /// Schedules passes at half of `interval`, so that all data is verified within the interval.
     pub(crate) fn new(interval: Option<Duration>, now: Instant) -> Self {
-        let every = interval.map(|interval| interval / 2);
+        let pass_interval = interval.map(|interval| interval / 2);
         Self {
-            pass_interval: every,
-            due: every.map_or(Instant::NEVER, |every| now + every.min(INITIAL_DELAY_MAX)),
+            pass_interval,
+            due: pass_interval.map_or(Instant::NEVER, |pass_interval| {
+                now + pass_interval.min(INITIAL_DELAY_MAX)
+            }),
             position: None,
             in_flight: None,
             corruption_suspected: false,
@@ -89,8 +91,9 @@ impl Embedded {
             Err(error) => self.fail(&EmbeddedError::Io(error), effects),
         }
         self.scrubbing.position = None;
-        let every = self.scrubbing.pass_interval;
-        self.scrubbing.due = every.map_or(Instant::NEVER, |every| now.instant + every);
+        let pass_interval = self.scrubbing.pass_interval;
+        self.scrubbing.due =
+            pass_interval.map_or(Instant::NEVER, |pass_interval| now.instant + pass_interval);
         self.scrubbing.corruption_suspected = false;
     }
 
@@ -102,8 +105,8 @@ impl Embedded {
         result: &io::Result<()>,
         effects: &mut Effects,
     ) -> bool {
-        let under_way = &mut self.scrubbing.in_flight;
-        let Some((_, scrub)) = under_way.take_if(|(pending, _)| *pending == job) else {
+        let in_flight = &mut self.scrubbing.in_flight;
+        let Some((_, scrub)) = in_flight.take_if(|(pending, _)| *pending == job) else {
             return false;
         };
         if let Err(error) = result {
@@ -113,10 +116,10 @@ impl Embedded {
         }
         match self.log.finish_scrub(&scrub) {
             Ok(scrubbed) => {
-                if let Some(found) = scrubbed.found {
+                if let Some(corrupt_range) = scrubbed.new_corrupt_offsets {
                     tracing::error!(
-                        name: "scrubbing finds damage in the metadata", from = %found.start,
-                        up_to = %found.end,
+                        name: "scrubbing finds damage in the metadata", from = %corrupt_range.start,
+                        up_to = %corrupt_range.end,
                         "records of the metadata log are corrupt on disk: replacing them with a \
                          snapshot"
                     );
@@ -132,6 +135,3 @@ impl Embedded {
         true
     }
 }
-// RENAME all every pass_interval
-// RENAME all under_way in_flight
-// RENAME all found corrupt_range

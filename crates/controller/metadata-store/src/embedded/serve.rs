@@ -28,15 +28,14 @@ impl Embedded {
         replayed.epoch == self.leader().0 && committed.is_some_and(|end| replayed.offset + 1 >= end)
     }
 
-    // RENAME local answer plan
     pub(crate) fn handle_fetch(&mut self, fetch: &LogFetch, effects: &mut Effects) -> FetchedLog {
         if self.failed || !self.is_epoch_durable() {
             return self.not_leader_response();
         }
-        let answer = self.quorum.plan_fetch_response(&fetch.request, &self.log);
+        let plan = self.quorum.plan_fetch_response(&fetch.request, &self.log);
         let from = fetch.request.log_end.offset;
         let mut records = Records::default();
-        if let FetchPlan::Read { until } = answer
+        if let FetchPlan::Read { until } = plan
             && until > from
         {
             match self.log.read(from, until, fetch.bytes_max) {
@@ -47,7 +46,7 @@ impl Embedded {
             }
         }
         FetchedLog {
-            outcome: answer,
+            outcome: plan,
             epoch: ControllerEpoch(self.quorum.epoch().0),
             leader: self.quorum.leader(),
             high_watermark: self.quorum.high_watermark(),
@@ -132,7 +131,7 @@ impl Embedded {
             return wire::invalid_vote_response();
         };
         let mut actions = Vec::new();
-        let answer = self
+        let response = self
             .quorum
             .on_vote(now.instant, &parsed, &self.log, &mut actions);
         self.execute_actions(now, actions, effects);
@@ -140,7 +139,7 @@ impl Embedded {
             // Never grant a vote that could not be persisted.
             return wire::invalid_vote_response();
         }
-        wire::vote_response(&answer, &self.settings.voters)
+        wire::vote_response(&response, &self.settings.voters)
     }
 
     /// Handles a new leader's announcement. Pass the response to [`Self::respond_when_stored`].
@@ -155,9 +154,9 @@ impl Embedded {
         };
         let mut actions = Vec::new();
         let quorum = &mut self.quorum;
-        let answer = quorum.on_begin_quorum_epoch(now.instant, &parsed, &self.log, &mut actions);
+        let response = quorum.on_begin_quorum_epoch(now.instant, &parsed, &self.log, &mut actions);
         self.execute_actions(now, actions, effects);
-        wire::begin_response(answer, &self.settings.voters)
+        wire::begin_response(response, &self.settings.voters)
     }
 
     /// Handles a leader's resignation. Pass the response to [`Self::respond_when_stored`].
@@ -172,9 +171,8 @@ impl Embedded {
         };
         let mut actions = Vec::new();
         let quorum = &mut self.quorum;
-        let answer = quorum.on_end_quorum_epoch(now.instant, &parsed, &self.log, &mut actions);
+        let response = quorum.on_end_quorum_epoch(now.instant, &parsed, &self.log, &mut actions);
         self.execute_actions(now, actions, effects);
-        wire::end_response(answer, &self.settings.voters)
+        wire::end_response(response, &self.settings.voters)
     }
 }
-// RENAME all answer response

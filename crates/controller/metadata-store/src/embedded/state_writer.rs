@@ -172,8 +172,7 @@ impl Embedded {
 
     /// Starts a write of the unsaved changes, unless one is in flight. If
     /// [`Self::store_state_blocking`] has left messages waiting, an empty write releases them.
-    // RENAME maybe_store maybe_store_state
-    pub(super) fn maybe_store(&mut self, now: Now, effects: &mut Effects) {
+    pub(super) fn maybe_store_state(&mut self, now: Now, effects: &mut Effects) {
         let is_needed = !self.state_writer.unsaved.is_empty() || !self.state_writer.held.is_empty();
         if !is_needed || self.state_writer.in_flight.is_some() {
             return;
@@ -190,8 +189,7 @@ impl Embedded {
     }
 
     /// Makes all changes durable on the calling thread. Does no I/O if they already are.
-    // RENAME store_blocking store_state_blocking
-    pub(super) fn store_blocking(&mut self) -> io::Result<()> {
+    pub(super) fn store_state_blocking(&mut self) -> io::Result<()> {
         if let Some(in_flight) = &self.state_writer.in_flight {
             in_flight.write.run()?;
         }
@@ -201,8 +199,7 @@ impl Embedded {
     }
 
     /// Handles the completion of a job, and returns whether it was the write in flight.
-    // RENAME on_stored on_state_stored
-    pub(super) fn on_stored(
+    pub(super) fn on_state_stored(
         &mut self,
         now: Now,
         job: JobId,
@@ -239,7 +236,7 @@ impl Embedded {
                 }
             }
         }
-        self.maybe_store(now, effects);
+        self.maybe_store_state(now, effects);
         true
     }
 

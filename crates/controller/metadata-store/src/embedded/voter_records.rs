@@ -47,17 +47,15 @@ impl VoterRecords {
 
     /// Returns the records that a snapshot ending at `end` must contain: the latest version record,
     /// then the latest voters record.
-    // RENAME local wanted record_type
-    // RENAME local found record
     pub(crate) fn latest_before(&self, end: Offset) -> Vec<(ControlRecordType, Bytes)> {
         let kinds = [
             ControlRecordType::KRaftVersion,
             ControlRecordType::KRaftVoters,
         ];
-        let last = kinds.into_iter().filter_map(|wanted| {
+        let last = kinds.into_iter().filter_map(|record_type| {
             let mut newest_first = self.0.iter().rev();
-            let found = newest_first.find(|(at, kind, _)| *at < end && *kind == wanted)?;
-            Some((wanted, found.2.clone()))
+            let record = newest_first.find(|(at, kind, _)| *at < end && *kind == record_type)?;
+            Some((record_type, record.2.clone()))
         });
         last.collect()
     }
@@ -67,7 +65,6 @@ impl VoterRecords {
 /// without modifying it. Returns an empty record if there are none.
 ///
 /// Fails if a file cannot be read or the latest voters record is corrupt.
-// RENAME local found records
 pub fn stored_voters(disk: &dyn Disk, directory: &Path) -> io::Result<VotersRecord> {
     let entries = match disk.list(directory) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(VotersRecord::default()),
@@ -77,16 +74,16 @@ pub fn stored_voters(disk: &dyn Disk, directory: &Path) -> io::Result<VotersReco
     names.sort();
     let newest_snapshot = names.iter().rfind(|name| name.ends_with(".checkpoint"));
     let segments = names.iter().filter(|name| name.ends_with(".log"));
-    let mut found = VoterRecords::default();
+    let mut records = VoterRecords::default();
     for name in newest_snapshot.into_iter().chain(segments) {
         let content = Bytes::from(disk.read(&directory.join(name))?);
         // The log may end with a torn write. Recovery handles that when the log is opened.
         let batches = Batch::split_lenient(content).map_while(Result::ok);
         for batch in batches.take_while(|batch| batch.verify_crc().is_ok()) {
-            found.collect_from(&batch, Offset::ZERO);
+            records.collect_from(&batch, Offset::ZERO);
         }
     }
-    let newest = found.latest_before(Offset::MAX).into_iter();
+    let newest = records.latest_before(Offset::MAX).into_iter();
     let mut newest = newest.filter(|(kind, _)| *kind == ControlRecordType::KRaftVoters);
     let Some((_, value)) = newest.next() else {
         return Ok(VotersRecord::default());

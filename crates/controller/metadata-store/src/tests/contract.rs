@@ -51,26 +51,23 @@ pub(crate) fn topic_name(record: &Record) -> String {
 
 impl InstanceView {
     fn from_events(reported: &[StoreEvent]) -> Self {
-        let mut account = Self::default();
+        let mut view = Self::default();
         let mut next = Offset::ZERO;
         for event in reported {
             match event {
                 StoreEvent::Batch(batch) => {
                     assert_eq!(batch.base_offset, next, "offsets are contiguous");
                     next = batch.last_offset.next();
-                    account.apply_batch(batch);
+                    view.apply_batch(batch);
                 }
                 StoreEvent::Elected { epoch } => {
-                    assert!(
-                        account.elected_epochs.last() < Some(epoch),
-                        "epochs increase"
-                    );
-                    account.elected_epochs.push(*epoch);
-                    account.active_epoch = Some(*epoch);
+                    assert!(view.elected_epochs.last() < Some(epoch), "epochs increase");
+                    view.elected_epochs.push(*epoch);
+                    view.active_epoch = Some(*epoch);
                 }
                 StoreEvent::LeadershipLost { epoch } => {
                     assert_eq!(
-                        account.active_epoch.take(),
+                        view.active_epoch.take(),
                         Some(*epoch),
                         "only the active epoch can be lost"
                     );
@@ -78,12 +75,12 @@ impl InstanceView {
                 StoreEvent::Committed { ticket, .. }
                 | StoreEvent::PartiallyCommitted { ticket, .. }
                 | StoreEvent::OutcomeUnknown { ticket } => {
-                    let other = account.outcomes.insert(*ticket, event.clone());
+                    let other = view.outcomes.insert(*ticket, event.clone());
                     assert!(
                         other.is_none(),
                         "a commit has one outcome: {other:?} and {event:?}"
                     );
-                    account.check_outcome(*ticket, event, next);
+                    view.check_outcome(*ticket, event, next);
                 }
                 StoreEvent::Session { .. } | StoreEvent::LeaderChanged { .. } => {}
                 StoreEvent::Snapshot {
@@ -93,16 +90,16 @@ impl InstanceView {
                 } => {
                     let content = records.iter().map(topic_name).collect();
                     assert!(
-                        account.topics.is_subset(&content),
+                        view.topics.is_subset(&content),
                         "a snapshot contains all reported records"
                     );
                     assert!(*last_offset >= Offset(next.0 - 1), "offsets increase");
-                    account.topics = content;
+                    view.topics = content;
                     next = last_offset.next();
                 }
             }
         }
-        account
+        view
     }
 
     fn apply_batch(&mut self, batch: &CommittedBatch) {
@@ -122,21 +119,23 @@ impl InstanceView {
 
     pub(crate) fn count(&self, ticket: Ticket) -> usize {
         let prefix = format!("{}-", ticket.0);
-        let of_ticket = |name: &&String| name.starts_with(&prefix);
-        self.topics.iter().filter(of_ticket).count()
+        let has_prefix = |name: &&String| name.starts_with(&prefix);
+        self.topics.iter().filter(has_prefix).count()
     }
 
     /// Asserts that both instances received the same records.
     fn assert_agrees_with(&self, other: &Self) {
         assert_eq!(self.topics, other.topics);
-        let theirs: BTreeMap<_, _> = other
+        let other_log: BTreeMap<_, _> = other
             .log
             .iter()
             .map(|(at, epoch, name)| (at, (epoch, name)))
             .collect();
         for (at, epoch, name) in &self.log {
             assert!(
-                theirs.get(at).is_none_or(|other| *other == (epoch, name)),
+                other_log
+                    .get(at)
+                    .is_none_or(|other| *other == (epoch, name)),
                 "two records at {at}"
             );
         }
@@ -185,18 +184,18 @@ pub(crate) fn campaign_all(cluster: &mut dyn TestCluster) {
 /// Advances time until the closure returns a value. Gives up after 20 seconds.
 pub(crate) fn poll_until<T>(
     cluster: &mut dyn TestCluster,
-    mut look: impl FnMut(&dyn TestCluster) -> Option<T>,
+    mut poll: impl FnMut(&dyn TestCluster) -> Option<T>,
 ) -> Option<T> {
-    let mut looked_at = None;
+    let mut last_polled = None;
     for _ in 0..20_000 {
         let reported: Vec<_> = (0..cluster.instance_count())
             .map(|instance| cluster.events(instance).len())
             .collect();
-        if looked_at.as_ref() != Some(&reported) {
-            if let Some(found) = look(cluster) {
-                return Some(found);
+        if last_polled.as_ref() != Some(&reported) {
+            if let Some(result) = poll(cluster) {
+                return Some(result);
             }
-            looked_at = Some(reported);
+            last_polled = Some(reported);
         }
         cluster.advance(Duration::from_millis(1));
     }
@@ -205,13 +204,13 @@ pub(crate) fn poll_until<T>(
 
 /// Advances time until a controller is elected, and returns its instance and epoch.
 pub(crate) fn wait_for_leader(cluster: &mut dyn TestCluster) -> (usize, ControllerEpoch) {
-    let found = poll_until(cluster, |cluster| {
-        let held = (0..cluster.instance_count())
+    let result = poll_until(cluster, |cluster| {
+        let active = (0..cluster.instance_count())
             .filter_map(|instance| Some((view_of(cluster, instance).active_epoch?, instance)));
         // A deposed controller may not know it yet, so use the highest epoch.
-        held.max()
+        active.max()
     });
-    match found {
+    match result {
         Some((epoch, instance)) => (instance, epoch),
         None => panic!("no controller was elected"),
     }
@@ -219,11 +218,11 @@ pub(crate) fn wait_for_leader(cluster: &mut dyn TestCluster) -> (usize, Controll
 
 pub(crate) fn wait_for(
     cluster: &mut dyn TestCluster,
-    what: &str,
+    description: &str,
     done: impl Fn(&dyn TestCluster) -> bool,
 ) {
-    let found = poll_until(cluster, |cluster| done(cluster).then_some(()));
-    assert!(found.is_some(), "timed out waiting until {what}");
+    let result = poll_until(cluster, |cluster| done(cluster).then_some(()));
+    assert!(result.is_some(), "timed out waiting until {description}");
 }
 
 pub(crate) fn check_commit_order(cluster: &mut dyn TestCluster) {
@@ -302,13 +301,13 @@ pub(crate) fn check_outcomes_match_log(cluster: &mut dyn TestCluster, seed: u64,
         (random >> 33) % limit
     };
     campaign_all(cluster);
-    let mut asked = Vec::new();
+    let mut submitted = Vec::new();
     for round in 0..rounds {
         let (instance, epoch) = wait_for_leader(cluster);
         for one in 0..=below(3) {
             let ticket = Ticket(round * 10 + one);
             let count = usize::try_from(1 + below(4)).expect("small");
-            asked.push((instance, ticket, count));
+            submitted.push((instance, ticket, count));
             cluster.commit(instance, epoch, ticket, records(ticket, count));
             cluster.advance(Duration::from_millis(below(4)));
         }
@@ -318,7 +317,7 @@ pub(crate) fn check_outcomes_match_log(cluster: &mut dyn TestCluster, seed: u64,
         cluster.advance(Duration::from_millis(below(20)));
     }
     wait_for(cluster, "every commit completes", |cluster| {
-        asked
+        submitted
             .iter()
             .all(|(instance, ticket, _)| view_of(cluster, *instance).outcomes.contains_key(ticket))
     });
@@ -346,12 +345,12 @@ pub(crate) fn check_outcomes_match_log(cluster: &mut dyn TestCluster, seed: u64,
     for other in 1..cluster.instance_count() {
         reported.assert_agrees_with(&view_of(cluster, other));
     }
-    for (instance, ticket, count) in asked {
-        let kept = view_of(cluster, 0).count(ticket);
+    for (instance, ticket, count) in submitted {
+        let committed = view_of(cluster, 0).count(ticket);
         match view_of(cluster, instance).outcomes[&ticket] {
-            StoreEvent::Committed { .. } => assert_eq!(kept, count),
-            StoreEvent::PartiallyCommitted { records, .. } => assert_eq!(kept, records),
-            _ => assert!(kept == 0 || kept == count),
+            StoreEvent::Committed { .. } => assert_eq!(committed, count),
+            StoreEvent::PartiallyCommitted { records, .. } => assert_eq!(committed, records),
+            _ => assert!(committed == 0 || committed == count),
         }
     }
 }
@@ -359,13 +358,3 @@ pub(crate) fn check_outcomes_match_log(cluster: &mut dyn TestCluster, seed: u64,
 pub(crate) fn node(instance: usize) -> BrokerId {
     BrokerId(1 + i32::try_from(instance).expect("few"))
 }
-// RENAME all account view
-// RENAME all look poll
-// RENAME all looked_at last_polled
-// RENAME all held active
-// RENAME all asked submitted
-// RENAME all found result
-// RENAME all kept committed
-// RENAME all what description
-// RENAME all of_ticket has_prefix
-// RENAME all theirs other_log

@@ -176,10 +176,10 @@ impl TestQuorum {
         call: impl FnOnce(&mut Embedded, Now, &mut Effects) -> T,
     ) -> T {
         let mut effects = Effects::default();
-        let answer = call(&mut self.members[instance].store, self.now, &mut effects);
+        let response = call(&mut self.members[instance].store, self.now, &mut effects);
         self.apply_effects(instance, effects);
         self.serve_delayed_fetches(instance);
-        answer
+        response
     }
 
     fn apply_effects(&mut self, instance: usize, mut effects: Effects) {
@@ -207,10 +207,10 @@ impl TestQuorum {
     }
 
     fn complete_job(&mut self, instance: usize, id: JobId, result: &io::Result<()>) {
-        let ours = self.with_store(instance, |store, now, effects| {
+        let is_handled = self.with_store(instance, |store, now, effects| {
             store.on_job_completed(now, id, result, effects)
         });
-        assert!(ours);
+        assert!(is_handled);
     }
 
     fn dispatch(&mut self, event: SimEvent) {
@@ -283,7 +283,7 @@ impl TestQuorum {
 
     fn send_reply(&mut self, request: RequestId, reply: Reply) {
         let Reply::Now(frame) = reply else { return };
-        let answer = Response {
+        let response = Response {
             version: self
                 .response_versions
                 .remove(&request)
@@ -293,17 +293,17 @@ impl TestQuorum {
         let to = usize::try_from(request.connection.0).expect("a member");
         self.schedule(
             NETWORK_DELAY,
-            SimEvent::Response(to, CallId(request.sequence), Ok(answer)),
+            SimEvent::Response(to, CallId(request.sequence), Ok(response)),
         );
     }
 
     /// Takes a snapshot and waits until it is durable.
     fn save_snapshot(&mut self, instance: usize, last: LogPosition, content: &[Record]) {
-        let kept = self.with_store(instance, |store, now, effects| {
+        let result = self.with_store(instance, |store, now, effects| {
             let mut records = content.iter().cloned();
             store.save_snapshot(now, last, Timestamp(5), &mut records, effects)
         });
-        kept.expect("a snapshot");
+        result.expect("a snapshot");
         self.advance(FLUSH_TIME);
     }
 
@@ -314,51 +314,52 @@ impl TestQuorum {
         match ApiKey::from_code(header.api_key) {
             Some(ApiKey::Vote) => {
                 let request = decode_request::<vote::VoteRequest>(&header, reader).expect("a vote");
-                let answer = self.with_store(instance, |store, now, effects| {
+                let response = self.with_store(instance, |store, now, effects| {
                     store.on_vote(now, &request, effects)
                 });
-                self.respond_when_stored(instance, (from, call.id), &header, &answer);
+                self.respond_when_stored(instance, (from, call.id), &header, &response);
             }
             Some(ApiKey::BeginQuorumEpoch) => {
                 type Request = begin_quorum_epoch::BeginQuorumEpochRequest;
                 let request = decode_request::<Request>(&header, reader).expect("a request");
-                let answer = self.with_store(instance, |store, now, effects| {
+                let response = self.with_store(instance, |store, now, effects| {
                     store.on_begin_quorum_epoch(now, &request, effects)
                 });
-                self.respond_when_stored(instance, (from, call.id), &header, &answer);
+                self.respond_when_stored(instance, (from, call.id), &header, &response);
             }
             Some(ApiKey::EndQuorumEpoch) => {
                 type Request = end_quorum_epoch::EndQuorumEpochRequest;
                 let request = decode_request::<Request>(&header, reader).expect("a request");
-                let answer = self.with_store(instance, |store, now, effects| {
+                let response = self.with_store(instance, |store, now, effects| {
                     store.on_end_quorum_epoch(now, &request, effects)
                 });
-                self.respond_when_stored(instance, (from, call.id), &header, &answer);
+                self.respond_when_stored(instance, (from, call.id), &header, &response);
             }
             Some(ApiKey::FetchSnapshot) => {
                 type Request = fetch_snapshot::FetchSnapshotRequest;
                 let request = decode_request::<Request>(&header, reader).expect("a request");
-                let (asked, _) = wire::read_snapshot_request(&request).expect("the metadata log");
+                let (parsed, _) = wire::read_snapshot_request(&request).expect("the metadata log");
                 let store = &self.members[instance].store;
-                let part = store.read_snapshot_chunk(&asked, 100);
-                let answer = wire::snapshot_response(&asked, part, store.leader(), store.voters());
-                self.respond(from, call.id, &header, &answer);
+                let part = store.read_snapshot_chunk(&parsed, 100);
+                let response =
+                    wire::snapshot_response(&parsed, part, store.leader(), store.voters());
+                self.respond(from, call.id, &header, &response);
             }
             Some(ApiKey::Fetch) => {
                 let request = decode_request::<fetch::FetchRequest>(&header, reader);
                 let request = request.expect("a fetch");
-                let asked = wire::read_fetch_request(&request, header.api_version);
-                let asked = asked.expect("the metadata log");
-                let fetch = asked.fetch.clone();
+                let parsed = wire::read_fetch_request(&request, header.api_version);
+                let parsed = parsed.expect("the metadata log");
+                let fetch = parsed.fetch.clone();
                 self.with_store(instance, |store, now, effects| {
                     store.fetch(now, &fetch, effects)
                 });
-                let deadline = self.now.instant + asked.max_wait;
+                let deadline = self.now.instant + parsed.max_wait;
                 let parked = DelayedFetch {
                     from,
                     call: call.id,
                     header,
-                    request: asked,
+                    request: parsed,
                     deadline,
                     initial_high_watermark: None,
                 };
@@ -381,17 +382,18 @@ impl TestQuorum {
             let reported = parked
                 .initial_high_watermark
                 .get_or_insert(fetched.high_watermark.unwrap_or(Offset::NONE));
-            let news = !first && fetched.high_watermark.is_some_and(|mark| mark > *reported);
+            let has_advanced =
+                !first && fetched.high_watermark.is_some_and(|mark| mark > *reported);
             let waits = matches!(fetched.outcome, FetchPlan::Read { .. })
                 && fetched.records.is_empty()
                 && parked.deadline > self.now.instant
-                && !news;
+                && !has_advanced;
             if waits {
                 self.members[instance].delayed_fetches.push(parked);
             } else {
                 let voters = self.members[instance].store.voters().clone();
-                let answer = wire::fetch_response(&parked.request, fetched, &voters);
-                self.respond(parked.from, parked.call, &parked.header, &answer);
+                let response = wire::fetch_response(&parked.request, fetched, &voters);
+                self.respond(parked.from, parked.call, &parked.header, &response);
             }
         }
     }
@@ -403,9 +405,9 @@ impl TestQuorum {
         let disk = member.disk.clone();
         drop(member);
         self.queue.retain(|_, event| match event {
-            SimEvent::Flush(of, ..) | SimEvent::Run(of, ..) | SimEvent::Response(of, ..) => {
-                *of != instance
-            }
+            SimEvent::Flush(owner, ..)
+            | SimEvent::Run(owner, ..)
+            | SimEvent::Response(owner, ..) => *owner != instance,
             SimEvent::Request(to, from, _) => *to != instance && *from != instance,
         });
         let mut effects = Effects::default();
@@ -476,8 +478,8 @@ impl TestCluster for TestQuorum {
             if tick.0.min(next_at) > end {
                 break;
             }
-            let passed = tick.0.min(next_at).since(self.now.instant);
-            self.now.instant = self.now.instant + passed;
+            let elapsed = tick.0.min(next_at).since(self.now.instant);
+            self.now.instant = self.now.instant + elapsed;
             if next_at <= tick.0 {
                 let event = next.and_then(|key| self.queue.remove(&key));
                 self.dispatch(event.expect("it is there"));
@@ -528,15 +530,7 @@ fn new_quorum_adopts_cluster_id_of_first_leader() {
     assert_eq!(ids.len(), 1);
     let id = ids.first().expect("one").as_deref().expect("known");
     for member in &quorum.members {
-        let known = LogDirectory::cluster_id_at(&member.disk, Path::new("/data"));
-        assert_eq!(known.as_deref(), Some(id), "cluster ID in meta.properties");
+        let stored = LogDirectory::cluster_id_at(&member.disk, Path::new("/data"));
+        assert_eq!(stored.as_deref(), Some(id), "cluster ID in meta.properties");
     }
 }
-// RENAME all answer response
-// RENAME all ours is_handled
-// RENAME all kept result
-// RENAME all asked parsed
-// RENAME all news has_advanced
-// RENAME all of owner
-// RENAME all known stored
-// RENAME all passed elapsed

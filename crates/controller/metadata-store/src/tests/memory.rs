@@ -101,21 +101,21 @@ fn commit_outcomes_match_log_under_fault_injection() {
 
 #[test]
 fn restarted_member_loses_leadership_and_receives_whole_log() {
-    let mut instances = MemoryCluster::new(2, MemoryFaults::default(), 3);
+    let mut cluster = MemoryCluster::new(2, MemoryFaults::default(), 3);
     for instance in 0..2 {
-        instances.campaign(instance);
+        cluster.campaign(instance);
     }
     let epoch = ControllerEpoch(1);
-    instances.commit(0, epoch, Ticket(1), records(Ticket(1), 1));
-    instances.instances[0].leave(instances.now.instant);
-    instances.commit(0, epoch, Ticket(2), records(Ticket(2), 1));
+    cluster.commit(0, epoch, Ticket(1), records(Ticket(1), 1));
+    cluster.instances[0].leave(cluster.now.instant);
+    cluster.commit(0, epoch, Ticket(2), records(Ticket(2), 1));
     // The leader gets the events first.
-    instances.advance(Duration::from_millis(1));
-    instances.advance(Duration::from_millis(1));
-    let reported = std::mem::take(&mut instances.events[0]);
-    let is_cut =
+    cluster.advance(Duration::from_millis(1));
+    cluster.advance(Duration::from_millis(1));
+    let reported = std::mem::take(&mut cluster.events[0]);
+    let is_empty_commit =
         |event: &StoreEvent| matches!(event, StoreEvent::PartiallyCommitted { records: 0, .. });
-    assert!(reported.iter().any(is_cut), "{reported:?}");
+    assert!(reported.iter().any(is_empty_commit), "{reported:?}");
     let batches = |events: &[StoreEvent]| {
         let batch = |event: &&StoreEvent| matches!(event, StoreEvent::Batch(_));
         events.iter().filter(batch).count()
@@ -125,9 +125,7 @@ fn restarted_member_loses_leadership_and_receives_whole_log() {
         2,
         "first batch, before and after the restart"
     );
-    let won = |event: &StoreEvent| matches!(event, StoreEvent::Elected { epoch } if epoch.0 == 2);
-    assert!(instances.events[1].iter().any(won));
+    let is_elected =
+        |event: &StoreEvent| matches!(event, StoreEvent::Elected { epoch } if epoch.0 == 2);
+    assert!(cluster.events[1].iter().any(is_elected));
 }
-// RENAME all instances cluster
-// RENAME all is_cut is_empty_commit
-// RENAME all won is_elected

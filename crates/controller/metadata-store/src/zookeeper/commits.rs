@@ -8,8 +8,8 @@ use bytes::Bytes;
 use environment::{Operation, OperationResponse, Write, ZookeeperError};
 use types::{Now, Offset};
 
-use super::leader_state::{InFlightWrite, Origin};
-use super::operations::Purpose;
+use super::leader_state::{InFlightWrite, WriteOrigin};
+use super::operations::OperationPurpose;
 use super::{Role, Zookeeper};
 use crate::{CommittedBatch, Effects, StoreEvent};
 
@@ -20,26 +20,25 @@ impl Zookeeper {
     /// Sends queued writes until the in-flight limit is reached.
     pub(super) fn send_queued_writes(&mut self, now: Now, effects: &mut Effects) {
         loop {
-            let Role::Active(lead) = &mut self.role else {
+            let Role::Active(active) = &mut self.role else {
                 return;
             };
             if !self.connected
-                || lead.is_stepping_down
-                || lead.is_in_doubt
-                || lead.in_flight.len() >= IN_FLIGHT_MAX
+                || active.is_stepping_down
+                || active.is_in_doubt
+                || active.in_flight.len() >= IN_FLIGHT_MAX
             {
                 break;
             }
-            let planned = lead.plan_next_write(now);
-            effects.events.append(&mut lead.failed_commit_events);
+            let planned = active.plan_next_write(now);
+            effects.events.append(&mut active.failed_commit_events);
             let Some(sent) = planned else { break };
-            self.send(sent, effects);
+            self.send_write(sent, effects);
         }
         self.maybe_step_down(now, effects);
     }
 
-    // RENAME send send_write
-    fn send(&mut self, sent: InFlightWrite, effects: &mut Effects) {
+    fn send_write(&mut self, sent: InFlightWrite, effects: &mut Effects) {
         for path in sent.parents {
             let create = Write::Create {
                 path: path.clone(),
@@ -47,12 +46,12 @@ impl Zookeeper {
                 ephemeral: false,
             };
             self.submit(
-                Purpose::CreateParent(path),
+                OperationPurpose::CreateParent(path),
                 Operation::Write(vec![create]),
                 effects,
             );
         }
-        let purpose = Purpose::Commit(sent.sequence);
+        let purpose = OperationPurpose::Commit(sent.sequence);
         self.submit(purpose, Operation::Write(sent.writes), effects);
     }
 
@@ -63,14 +62,14 @@ impl Zookeeper {
         result: Result<OperationResponse, ZookeeperError>,
         effects: &mut Effects,
     ) {
-        let Role::Active(lead) = &mut self.role else {
+        let Role::Active(active) = &mut self.role else {
             return;
         };
         match result {
             Ok(_) => self.confirm_writes(sequence, effects),
             Err(error) => {
-                if !lead.is_stepping_down {
-                    match lead.conflicting_shared_path(sequence, &error) {
+                if !active.is_stepping_down {
+                    match active.conflicting_shared_path(sequence, &error) {
                         Some(path) => tracing::warn!(
                             "another program changed the znode {path} at the same time as this \
                              controller: reloading the metadata"
@@ -82,8 +81,8 @@ impl Zookeeper {
                     }
                 }
                 // All later writes depend on this one, so they fail too.
-                lead.is_stepping_down = true;
-                lead.discard_in_flight();
+                active.is_stepping_down = true;
+                active.discard_in_flight();
             }
         }
         self.send_queued_writes(now, effects);
@@ -91,15 +90,15 @@ impl Zookeeper {
 
     /// Reports all in-flight writes up to and including `sequence` as committed.
     fn confirm_writes(&mut self, sequence: u64, effects: &mut Effects) {
-        let Role::Active(lead) = &mut self.role else {
+        let Role::Active(active) = &mut self.role else {
             return;
         };
-        while lead
+        while active
             .in_flight
             .front()
             .is_some_and(|sent| sent.sequence <= sequence)
         {
-            let Some(sent) = lead.in_flight.pop_front() else {
+            let Some(sent) = active.in_flight.pop_front() else {
                 return;
             };
             if sent.records.is_empty() {
@@ -110,19 +109,19 @@ impl Zookeeper {
             let batch = CommittedBatch {
                 base_offset: sent.base_offset,
                 last_offset,
-                epoch: lead.term.epoch,
+                epoch: active.term.epoch,
                 written_at: sent.written_at,
                 records: sent.records,
             };
-            lead.log.append(&batch);
+            active.log.append(&batch);
             effects.events.push(StoreEvent::Batch(batch));
-            if sent.origin == Origin::External {
+            if sent.origin == WriteOrigin::External {
                 continue;
             }
             let is_unfinished = sent.incomplete_topic.is_some();
             effects
                 .events
-                .extend(lead.advance_commit(count, last_offset, is_unfinished));
+                .extend(active.advance_commit(count, last_offset, is_unfinished));
         }
     }
 
@@ -135,28 +134,28 @@ impl Zookeeper {
         last: Option<(types::ControllerEpoch, u64)>,
         effects: &mut Effects,
     ) {
-        let Role::Active(lead) = &mut self.role else {
+        let Role::Active(active) = &mut self.role else {
             return;
         };
-        if !std::mem::take(&mut lead.is_in_doubt) {
+        if !std::mem::take(&mut active.is_in_doubt) {
             return;
         }
         match last {
-            Some((epoch, sequence)) if epoch == lead.term.epoch => {
+            Some((epoch, sequence)) if epoch == active.term.epoch => {
                 self.confirm_writes(sequence, effects)
             }
             // A newer controller has overwritten this node's last commit.
             _ => return self.step_down(now, effects),
         }
-        let Role::Active(lead) = &mut self.role else {
+        let Role::Active(active) = &mut self.role else {
             return;
         };
-        if lead.is_stepping_down {
-            lead.discard_in_flight();
+        if active.is_stepping_down {
+            active.discard_in_flight();
         } else {
-            let again: Vec<_> = lead.in_flight.iter().cloned().collect();
-            for sent in again {
-                self.send(sent, effects);
+            let to_resend: Vec<_> = active.in_flight.iter().cloned().collect();
+            for sent in to_resend {
+                self.send_write(sent, effects);
             }
             self.refresh_all_shared(effects);
         }
@@ -166,10 +165,8 @@ impl Zookeeper {
     /// Returns the end offset of the served metadata log, or `None` if this node is not active.
     pub(super) fn log_end(&self) -> Option<Offset> {
         match &self.role {
-            Role::Active(lead) => Some(lead.log.end()),
+            Role::Active(active) => Some(active.log.end()),
             _ => None,
         }
     }
 }
-// RENAME all lead active
-// RENAME all again to_resend

@@ -11,7 +11,7 @@ use metadata::{Image, Position};
 use types::{BrokerEpoch, BrokerId, ControllerEpoch, Instant, Now, Offset};
 
 use super::leader_state::{LeaderState, Term, log_start};
-use super::operations::{Purpose, describe_failure};
+use super::operations::{OperationPurpose, describe_failure};
 use super::znodes::{content, paths, read_records};
 use super::{Role, Zookeeper};
 use crate::{Effects, SessionEpoch, Store as _, StoreEvent};
@@ -38,34 +38,33 @@ impl Zookeeper {
     /// Reads the epoch and then the controller, so that the controller is at least as recent as the
     /// epoch.
     pub(super) fn refresh_controller(&mut self, effects: &mut Effects) {
-        self.read_controller_znodes(Purpose::Epoch, effects);
+        self.read_controller_znodes(OperationPurpose::Epoch, effects);
     }
 
-    fn read_controller_znodes(&mut self, epoch: Purpose, effects: &mut Effects) {
+    fn read_controller_znodes(&mut self, epoch: OperationPurpose, effects: &mut Effects) {
         self.controller_owner = None;
         self.reread_controller_at = Instant::NEVER;
         self.get(epoch, paths::CONTROLLER_EPOCH, effects);
-        self.get(Purpose::Controller, paths::CONTROLLER, effects);
+        self.get(OperationPurpose::Controller, paths::CONTROLLER, effects);
     }
 
-    // RENAME local found stored_id
     pub(super) fn on_cluster_id(&mut self, now: Now, result: Result, effects: &mut Effects) {
-        let found = match result {
+        let stored_id = match result {
             Ok(OperationResponse::Node(data, _)) => content::read_cluster_id(&data),
             Err(ZookeeperError::NoNode) => Err("it does not exist".to_owned()),
             other => Err(describe_failure(&other)),
         };
-        match (found, &self.settings.cluster_id) {
-            (Ok(found), Some(expected)) if found != *expected => {
+        match (stored_id, &self.settings.cluster_id) {
+            (Ok(stored_id), Some(expected)) if stored_id != *expected => {
                 let reason = format!(
-                    "zookeeper.connect points at cluster {found}, but the log directories of this \
-                     node belong to cluster {expected}. Nothing was changed: correct \
+                    "zookeeper.connect points at cluster {stored_id}, but the log directories of \
+                     this node belong to cluster {expected}. Nothing was changed: correct \
                      zookeeper.connect (with its chroot) or log.dirs"
                 );
                 self.fail(reason, effects);
             }
-            (Ok(found), _) => {
-                self.cluster_id = Some(found);
+            (Ok(stored_id), _) => {
+                self.cluster_id = Some(stored_id);
                 // Register only after this check, so that the node never appears in another
                 // cluster, even briefly.
                 self.register(now, effects);
@@ -79,10 +78,10 @@ impl Zookeeper {
                 )
             }
             (Err(reason), expected) => {
-                let belongs = expected.as_deref().unwrap_or("(none yet)");
+                let local_cluster = expected.as_deref().unwrap_or("(none yet)");
                 let reason = format!(
                     "/cluster/id in ZooKeeper cannot be used: {reason}. The log directories of \
-                     this node belong to cluster {belongs}. Nothing was changed: restore \
+                     this node belong to cluster {local_cluster}. Nothing was changed: restore \
                      ZooKeeper from a backup, or correct zookeeper.connect"
                 );
                 self.fail(reason, effects);
@@ -92,7 +91,6 @@ impl Zookeeper {
 
     /// Handles a read of `/controller_epoch`. An invalid epoch prevents elections. The znode is
     /// then polled, because no watch reports its repair.
-    // RENAME local found stored
     pub(super) fn on_epoch(
         &mut self,
         now: Now,
@@ -107,28 +105,28 @@ impl Zookeeper {
             Err(ZookeeperError::NoNode) => Err("it is missing".to_owned()),
             other => Err(describe_failure(&other)),
         };
-        let seen = self.highest_seen_epoch;
-        let read = read.and_then(
-            |found| match found.0 < seen && freshness == EpochRead::Synced {
-                false => Ok(found),
+        let highest_seen = self.highest_seen_epoch;
+        let read = read.and_then(|stored| {
+            match stored.0 < highest_seen && freshness == EpochRead::Synced {
+                false => Ok(stored),
                 true => Err(format!(
-                    "it is {}, but this node has seen {seen}: ZooKeeper was restored from an \
-                     older backup, without later changes of the cluster. To continue without \
-                     those changes, write {seen} to this znode",
-                    found.0
+                    "it is {}, but this node has seen {highest_seen}: ZooKeeper was restored from \
+                     an older backup, without later changes of the cluster. To continue without \
+                     those changes, write {highest_seen} to this znode",
+                    stored.0
                 )),
-            },
-        );
+            }
+        });
         match content::with_path(paths::CONTROLLER_EPOCH, read) {
             // The server that responded may lag behind the rest of the ensemble.
-            Ok((epoch, _)) if epoch < seen => {
+            Ok((epoch, _)) if epoch < highest_seen => {
                 self.epoch = None;
-                self.submit(Purpose::Watch, Operation::Sync, effects);
-                self.read_controller_znodes(Purpose::SyncedEpoch, effects);
+                self.submit(OperationPurpose::Watch, Operation::Sync, effects);
+                self.read_controller_znodes(OperationPurpose::SyncedEpoch, effects);
             }
-            Ok(found) => {
-                self.highest_seen_epoch = found.0;
-                self.epoch = Some(found);
+            Ok(stored) => {
+                self.highest_seen_epoch = stored.0;
+                self.epoch = Some(stored);
             }
             Err(malformed) => {
                 tracing::error!("cannot become the active controller: {malformed}");
@@ -139,7 +137,7 @@ impl Zookeeper {
     }
 
     pub(super) fn on_controller(&mut self, now: Now, result: Result, effects: &mut Effects) {
-        let holder = match result {
+        let owner = match result {
             Ok(OperationResponse::Node(data, stat)) => match content::read_controller(&data) {
                 Ok(broker) => Some((broker, stat.owner)),
                 Err(reason) => {
@@ -155,32 +153,32 @@ impl Zookeeper {
             Err(ZookeeperError::NoNode) => None,
             _ => return,
         };
-        self.controller_owner = Some(holder);
-        let was_vacant = std::mem::replace(&mut self.was_vacant, holder.is_none());
-        if self.was_vacant && !was_vacant && now.instant < self.defers_until {
+        self.controller_owner = Some(owner);
+        let was_vacant = std::mem::replace(&mut self.was_controller_absent, owner.is_none());
+        if self.was_controller_absent && !was_vacant && now.instant < self.defer_elections_until {
             self.elect_at = self.elect_at.max(now.instant + HEAD_START);
         }
         let Some((epoch, version)) = self.epoch else {
             return;
         };
-        let own = self.session.map(|(id, _)| (self.settings.node, id));
-        let is_own = holder.is_some() && holder == own;
+        let local = self.session.map(|(id, _)| (self.settings.node, id));
+        let is_local = owner.is_some() && owner == local;
         match &mut self.role {
-            Role::Active(lead) => {
-                let term = &lead.term;
-                if !is_own || (epoch, version) != (term.epoch, term.epoch_version) {
+            Role::Active(active) => {
+                let term = &active.term;
+                if !is_local || (epoch, version) != (term.epoch, term.epoch_version) {
                     tracing::warn!(
                         "the znode /controller does not name this node any more: it is no longer \
                          the active controller"
                     );
-                    lead.is_stepping_down = true;
-                    if !lead.is_in_doubt {
+                    active.is_stepping_down = true;
+                    if !active.is_in_doubt {
                         self.maybe_step_down(now, effects);
                     }
                 }
             }
             Role::Loading(term) => {
-                if !is_own || (epoch, version) != (term.epoch, term.epoch_version) {
+                if !is_local || (epoch, version) != (term.epoch, term.epoch_version) {
                     self.role = Role::Standby;
                 }
             }
@@ -188,15 +186,15 @@ impl Zookeeper {
                 // The response to this node's election write was lost. Only that write can have
                 // produced this owner and epoch version, so the election succeeded.
                 if let Some(attempt) = self.pending_election {
-                    if is_own && attempt == (epoch, version) {
-                        return self.get(Purpose::LastCommit, paths::COMMIT, effects);
+                    if is_local && attempt == (epoch, version) {
+                        return self.get(OperationPurpose::LastCommit, paths::COMMIT, effects);
                     }
                     self.pending_election = None;
                 }
             }
         }
         if matches!(self.role, Role::Standby) {
-            let leader = holder.map(|(broker, _)| broker).filter(|_| !is_own);
+            let leader = owner.map(|(broker, _)| broker).filter(|_| !is_local);
             self.report_leader(epoch, leader, effects);
         }
         self.maybe_start_election(now, effects);
@@ -227,10 +225,10 @@ impl Zookeeper {
         session: BrokerEpoch,
         effects: &mut Effects,
     ) {
-        let holder = self.controller_owner.flatten().map(|(broker, _)| broker);
-        let is_meant = holder == Some(controller)
+        let owner = self.controller_owner.flatten().map(|(broker, _)| broker);
+        let is_target = owner == Some(controller)
             && self.session_epoch(controller) == SessionEpoch::Session(session);
-        if let Some((epoch, _)) = self.epoch.filter(|_| is_meant) {
+        if let Some((epoch, _)) = self.epoch.filter(|_| is_target) {
             self.dead_controller = Some((epoch, controller));
             self.maybe_start_election(now, effects);
         }
@@ -238,16 +236,16 @@ impl Zookeeper {
 
     /// Gives the other nodes a head start in the elections before `until`.
     pub fn defer_elections(&mut self, until: Instant) {
-        self.defers_until = until;
+        self.defer_elections_until = until;
     }
 
     /// Returns whether `/controller` was left by a previous process of this node and another node
     /// can take over. A node in a crash loop must not remain the controller.
     fn should_yield_election(&self) -> bool {
-        let (own, session) = (self.settings.node, self.session.map(|(id, _)| id));
+        let (local, session) = (self.settings.node, self.session.map(|(id, _)| id));
         let holder = self.controller_owner.flatten();
-        holder.is_some_and(|(broker, owner)| broker == own && Some(owner) != session)
-            && self.addresses().any(|(id, _)| id != own)
+        holder.is_some_and(|(broker, owner)| broker == local && Some(owner) != session)
+            && self.addresses().any(|(id, _)| id != local)
     }
 
     fn is_dead(&self, controller: BrokerId) -> bool {
@@ -258,22 +256,22 @@ impl Zookeeper {
     /// Returns whether this node is ready to run for election and may take `/controller`. It may if
     /// the znode does not exist, names a dead controller, or names this node (from a previous
     /// process or an earlier term).
-    // RENAME is_waiting_to_elect can_start_election
-    pub(super) fn is_waiting_to_elect(&self) -> bool {
-        let free = match self.controller_owner {
+    pub(super) fn can_start_election(&self) -> bool {
+        let is_available = match self.controller_owner {
             Some(None) => true,
             Some(Some((broker, _))) => broker == self.settings.node || self.is_dead(broker),
             None => false,
         };
         let is_ready = self.campaigning && self.connected && !self.failed && self.is_registered;
-        free && is_ready
+        is_available
+            && is_ready
             && self.epoch.is_some()
             && self.pending_election.is_none()
             && matches!(self.role, Role::Standby)
     }
 
     pub(super) fn maybe_start_election(&mut self, now: Now, effects: &mut Effects) {
-        if !self.is_waiting_to_elect() || self.elect_at > now.instant {
+        if !self.can_start_election() || self.elect_at > now.instant {
             return;
         }
         let Some((epoch, version)) = self.epoch else {
@@ -294,28 +292,32 @@ impl Zookeeper {
         if self.should_yield_election() {
             self.elect_at = now.instant + HEAD_START;
             return self.submit(
-                Purpose::DeleteStaleController,
+                OperationPurpose::DeleteStaleController,
                 Operation::Write(writes),
                 effects,
             );
         }
         writes.push(Write::Create {
             path: paths::CONTROLLER.to_owned(),
-            data: content::controller(self.settings.node, now.wall.0),
+            data: content::encode_controller(self.settings.node, now.wall.0),
             ephemeral: true,
         });
         writes.push(Write::Set {
             path: paths::CONTROLLER_EPOCH.to_owned(),
-            data: content::controller_epoch(epoch),
+            data: content::encode_controller_epoch(epoch),
             version: Some(version),
         });
         writes.push(Write::Set {
             path: paths::COMMIT.to_owned(),
-            data: content::commit(epoch, 0),
+            data: content::encode_commit(epoch, 0),
             version: None,
         });
         self.pending_election = Some((epoch, version + 1));
-        self.submit(Purpose::Election, Operation::Write(writes), effects);
+        self.submit(
+            OperationPurpose::Election,
+            Operation::Write(writes),
+            effects,
+        );
     }
 
     pub(super) fn on_election(&mut self, now: Now, result: Result, effects: &mut Effects) {
@@ -363,7 +365,11 @@ impl Zookeeper {
         self.highest_seen_epoch = self.highest_seen_epoch.max(term.epoch);
         self.role = Role::Loading(term);
         self.synced = false;
-        self.submit(Purpose::SyncAfterElection, Operation::Sync, effects);
+        self.submit(
+            OperationPurpose::SyncAfterElection,
+            Operation::Sync,
+            effects,
+        );
         self.maybe_become_active(now, effects);
     }
 
@@ -418,11 +424,11 @@ impl Zookeeper {
             Ok(read) => read,
             Err(reason) => return self.abandon_election(now, &term, &reason, effects),
         };
-        let picture = std::mem::take(&mut self.cache);
+        let cache = std::mem::take(&mut self.cache);
         self.stop_caching(effects);
         let epoch = term.epoch;
-        let lead = LeaderState::new(term, image, &picture, now, &records);
-        self.role = Role::Active(Box::new(lead));
+        let active = LeaderState::new(term, image, &cache, now, &records);
+        self.role = Role::Active(Box::new(active));
         effects.events.push(StoreEvent::Snapshot {
             last_offset,
             epoch,
@@ -436,10 +442,10 @@ impl Zookeeper {
 
     /// Reports to a newly active controller which registered brokers have a session.
     fn report_sessions(&mut self, effects: &mut Effects) {
-        let Role::Active(lead) = &self.role else {
+        let Role::Active(active) = &self.role else {
             return;
         };
-        let registered = lead.image.brokers().keys().copied();
+        let registered = active.image.brokers().keys().copied();
         let events = registered.map(|broker| StoreEvent::Session {
             broker,
             up: self.brokers.contains_key(&broker),
@@ -465,7 +471,7 @@ impl Zookeeper {
             version: None,
         };
         self.submit(
-            Purpose::Resignation,
+            OperationPurpose::Resignation,
             Operation::Write(vec![check, delete]),
             effects,
         );
@@ -474,7 +480,7 @@ impl Zookeeper {
     /// Steps down if this was requested and the outcome of every write is known.
     pub(super) fn maybe_step_down(&mut self, now: Now, effects: &mut Effects) {
         if matches!(&self.role,
-            Role::Active(lead) if lead.is_stepping_down && lead.in_flight.is_empty())
+            Role::Active(active) if active.is_stepping_down && active.in_flight.is_empty())
         {
             self.step_down(now, effects);
         }
@@ -483,9 +489,9 @@ impl Zookeeper {
     /// Returns to standby. Commits that are still in flight are reported with an unknown outcome.
     pub(super) fn step_down(&mut self, _now: Now, effects: &mut Effects) {
         let role = std::mem::replace(&mut self.role, Role::Standby);
-        let Role::Active(lead) = role else { return };
-        let (term, resigns) = (lead.term, lead.is_resigning);
-        lead.abort_commits(effects);
+        let Role::Active(active) = role else { return };
+        let (term, resigns) = (active.term, active.is_resigning);
+        active.abort_commits(effects);
         if resigns && self.connected {
             self.release_controller_znode(&term, effects);
         }
@@ -499,12 +505,3 @@ impl Zookeeper {
         }
     }
 }
-// RENAME all lead active
-// RENAME all holder owner
-// RENAME all own local
-// RENAME all is_own is_local
-// RENAME all is_meant is_target
-// RENAME all picture cache
-// RENAME all belongs local_cluster
-// RENAME all free is_available
-// RENAME all seen highest_seen

@@ -6,7 +6,7 @@
 use environment::{Operation, OperationResponse, ZookeeperError};
 use types::Now;
 
-use super::operations::{Purpose, describe_failure};
+use super::operations::{OperationPurpose, describe_failure};
 use super::znodes::shared::SharedZnode;
 use super::znodes::{ReadScope, paths, read_scope};
 use super::{Role, Zookeeper};
@@ -30,12 +30,16 @@ impl Zookeeper {
     }
 
     pub(super) fn refresh_shared(&mut self, path: &str, effects: &mut Effects) {
-        self.get(Purpose::Shared(path.to_owned()), path, effects);
+        self.get(OperationPurpose::Shared(path.to_owned()), path, effects);
     }
 
     fn list_shared(&mut self, path: &str, effects: &mut Effects) {
         let children = Operation::Children(path.to_owned());
-        self.submit(Purpose::SharedChildren(path.to_owned()), children, effects);
+        self.submit(
+            OperationPurpose::SharedChildren(path.to_owned()),
+            children,
+            effects,
+        );
     }
 
     pub(super) fn on_shared(
@@ -45,7 +49,7 @@ impl Zookeeper {
         result: Result,
         effects: &mut Effects,
     ) {
-        let found = match result {
+        let znode = match result {
             Ok(OperationResponse::Node(data, stat)) => Some(SharedZnode {
                 data,
                 version: stat.version,
@@ -60,8 +64,8 @@ impl Zookeeper {
                 return;
             }
         };
-        if let Role::Active(lead) = &mut self.role {
-            lead.observe_shared_znode(path, found);
+        if let Role::Active(active) = &mut self.role {
+            active.observe_shared_znode(path, znode);
             self.send_queued_writes(now, effects);
         }
     }
@@ -76,35 +80,28 @@ impl Zookeeper {
                 return;
             }
         };
-        let Role::Active(lead) = &self.role else {
+        let Role::Active(active) = &self.role else {
             return;
         };
-        let is_gone = |known: &&str| {
-            let below = known.get(path.len() + 1..).unwrap_or_default();
+        let is_deleted = |known_path: &&str| {
+            let below = known_path.get(path.len() + 1..).unwrap_or_default();
             let name = below.split('/').next().unwrap_or_default();
-            !names.iter().any(|there| there == name)
+            !names.iter().any(|listed| listed == name)
         };
-        let gone = lead.shared.descendants(path).filter(is_gone);
-        let gone: Vec<_> = gone.map(str::to_owned).collect();
+        let deleted = active.shared.descendants(path).filter(is_deleted);
+        let deleted: Vec<_> = deleted.map(str::to_owned).collect();
         for name in &names {
             let child = format!("{path}/{name}");
-            let needed = read_scope(&child);
-            if matches!(needed, ReadScope::Data | ReadScope::All) {
+            let scope = read_scope(&child);
+            if matches!(scope, ReadScope::Data | ReadScope::All) {
                 self.refresh_shared(&child, effects);
             }
-            if matches!(needed, ReadScope::Children | ReadScope::All) {
+            if matches!(scope, ReadScope::Children | ReadScope::All) {
                 self.list_shared(&child, effects);
             }
         }
-        for path in gone {
+        for path in deleted {
             self.refresh_shared(&path, effects);
         }
     }
 }
-// RENAME all lead active
-// RENAME all found znode
-// RENAME all known known_path
-// RENAME all there listed
-// RENAME all needed scope
-// RENAME all gone deleted
-// RENAME all is_gone is_deleted

@@ -23,7 +23,7 @@ use serde_json::{Value, json};
 use types::{Instant, Now};
 
 use super::Zookeeper;
-use super::operations::Purpose;
+use super::operations::OperationPurpose;
 use super::znodes::paths;
 use super::znodes::registrations::read_broker_address;
 use crate::Effects;
@@ -62,17 +62,17 @@ pub(super) struct SessionFiles {
 
 impl SessionFiles {
     fn open(disk: Arc<dyn Disk>, directories: Vec<PathBuf>) -> Self {
-        let ended = |path: &PathBuf| {
+        let exited_sessions = |path: &PathBuf| {
             let written = disk.read(&path.join(SESSION_FILE)).ok()?;
             let written: Value = serde_json::from_slice(&written).ok()?;
-            let is_here = written.get("run")? == &boot_identity(&*disk, path)?;
-            written.get("session")?.as_i64().filter(|_| is_here)
+            let is_same_boot = written.get("run")? == &boot_identity(&*disk, path)?;
+            written.get("session")?.as_i64().filter(|_| is_same_boot)
         };
-        let ended = directories.iter().filter_map(ended).collect();
+        let exited_sessions = directories.iter().filter_map(exited_sessions).collect();
         Self {
             disk,
             directories,
-            previous_sessions: ended,
+            previous_sessions: exited_sessions,
             last_written: None,
         }
     }
@@ -129,14 +129,14 @@ impl Zookeeper {
             let timeout = self.session.map_or(Duration::ZERO, |(_, timeout)| timeout);
             self.id_conflict_deadline = now.instant + timeout * SESSION_TIMEOUTS_TO_WAIT;
         }
-        let own = &self.settings.address.endpoints;
-        let known =
+        let local = &self.settings.address.endpoints;
+        let registered =
             read_broker_address(data).map_or_else(|_| Vec::new(), |address| address.endpoints);
-        let is_own = |it: &metadata::Endpoint| {
-            let mut own = own.iter();
-            own.any(|own| (&own.host, own.port) == (&it.host, it.port))
+        let is_local = |it: &metadata::Endpoint| {
+            let mut local = local.iter();
+            local.any(|local| (&local.host, local.port) == (&it.host, it.port))
         };
-        let others = known.iter().filter(|it| !is_own(it));
+        let others = registered.iter().filter(|it| !is_local(it));
         self.id_owner = Some(IdOwner {
             session: stat.owner,
             version: stat.version,
@@ -245,11 +245,10 @@ impl Zookeeper {
             version: Some(version),
         };
         let writes = vec![delete, self.broker_znode_write(now)];
-        self.submit(Purpose::Registration, Operation::Write(writes), effects);
+        self.submit(
+            OperationPurpose::Registration,
+            Operation::Write(writes),
+            effects,
+        );
     }
 }
-// RENAME all own local
-// RENAME all known registered
-// RENAME all is_own is_local
-// RENAME all ended exited_sessions
-// RENAME all is_here is_same_boot

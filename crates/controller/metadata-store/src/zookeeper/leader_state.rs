@@ -25,17 +25,15 @@ use crate::{Effects, StoreEvent, Ticket};
 /// Maximum size of a write: half of ZooKeeper's default limit (`jute.maxbuffer`).
 const WRITE_BYTES_MAX: usize = 512 << 10;
 /// Maximum size of a write that cannot be split further. Larger changes cannot be stored.
-// RENAME RECORD_BYTES_MAX UNSPLITTABLE_WRITE_BYTES_MAX
-const RECORD_BYTES_MAX: usize = 1_000_000;
+const UNSPLITTABLE_WRITE_BYTES_MAX: usize = 1_000_000;
 /// Maximum size of a topic's assignment znode. The limit leaves room for the rest of a write that
 /// changes one partition.
 pub const TOPIC_BYTES_MAX: usize = 990_000;
-const _: () = assert!(TOPIC_BYTES_MAX + 4_096 < RECORD_BYTES_MAX);
+const _: () = assert!(TOPIC_BYTES_MAX + 4_096 < UNSPLITTABLE_WRITE_BYTES_MAX);
 /// Estimated size of one znode operation, excluding its path and data.
 const OPERATION_OVERHEAD_BYTES: usize = 48;
 /// Maximum number of records per write.
-// RENAME RECORDS_MAX RECORDS_PER_WRITE_MAX
-const RECORDS_MAX: usize = 2_000;
+const RECORDS_PER_WRITE_MAX: usize = 2_000;
 /// Maximum number of deletions per write when a deleted topic is cleaned up.
 const CLEANUP_DELETIONS_MAX: usize = 1_000;
 
@@ -73,8 +71,7 @@ struct PendingCommit {
 
 /// The source of the change that a write records.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-// RENAME Origin WriteOrigin
-pub(super) enum Origin {
+pub(super) enum WriteOrigin {
     Controller,
     /// An external tool made the change, so the records belong to no commit.
     External,
@@ -88,7 +85,7 @@ pub(super) struct InFlightWrite {
     pub(super) written_at: Timestamp,
     /// Empty for a cleanup write.
     pub(super) records: Vec<Record>,
-    pub(super) origin: Origin,
+    pub(super) origin: WriteOrigin,
     /// Parent znodes to create first, if they do not exist.
     pub(super) parents: Vec<String>,
     pub(super) writes: Vec<Write>,
@@ -132,38 +129,35 @@ pub(super) struct LeaderState {
 }
 
 impl LeaderState {
-    // RENAME local found cached
     pub(super) fn new(
         term: Term,
         image: Image,
-        picture: &ZnodeCache,
+        cache: &ZnodeCache,
         now: Now,
         records: &[Record],
     ) -> Self {
         let start = log_start(term.epoch);
         let below_topics = format!("{}/", paths::TOPICS);
-        let found = picture
-            .keys()
-            .filter(|path| !path.starts_with(&below_topics));
-        let mut known: ExistingPaths = found.cloned().collect();
+        let cached = cache.keys().filter(|path| !path.starts_with(&below_topics));
+        let mut existing: ExistingPaths = cached.cloned().collect();
         // The other initial znodes are in the cache, unless they have been deleted.
         let unread = paths::INITIAL_ZNODES
             .into_iter()
             .filter(|path| read_scope(path) == ReadScope::Nothing);
-        known.extend(unread.map(str::to_owned));
-        let all: BTreeSet<String> = picture.keys().cloned().collect();
+        existing.extend(unread.map(str::to_owned));
+        let all: BTreeSet<String> = cache.keys().cloned().collect();
         let below_deletions = format!("{}/", paths::DELETIONS);
-        let marked = picture
+        let marked = cache
             .keys()
             .filter_map(|path| path.strip_prefix(&below_deletions));
         let mut cleanups: VecDeque<WritePlan> = VecDeque::new();
         for topic in marked {
             cleanups.extend(split_cleanup(topic_cleanup(topic, &all)));
         }
-        let missing = missing_partitions(&image, picture, term.epoch);
+        let missing = missing_partitions(&image, cache, term.epoch);
         cleanups.extend(missing.into_iter().map(WritePlan::from));
-        let mut shared = SharedZnodes::from_cache(picture);
-        cleanups.extend(migrate_legacy_security_znodes(picture, &image, &mut shared));
+        let mut shared = SharedZnodes::from_cache(cache);
+        cleanups.extend(migrate_legacy_security_znodes(cache, &image, &mut shared));
         Self {
             shared,
             acl_ids: AclIdGenerator::after(term.epoch, &image),
@@ -172,7 +166,7 @@ impl LeaderState {
             log: ServedLog::new(start, term.epoch, now.wall, records),
             term,
             image,
-            existing_paths: known,
+            existing_paths: existing,
             commits: VecDeque::new(),
             failed_commit_events: Vec::new(),
             cleanups,
@@ -215,7 +209,7 @@ impl LeaderState {
     /// Plans the next write, if any. It contains as many queued records as fit, in order.
     pub(super) fn plan_next_write(&mut self, now: Now) -> Option<InFlightWrite> {
         if let Some(planned) = self.cleanups.pop_front() {
-            return Some(self.begin_write(now, Vec::new(), planned, Origin::Controller));
+            return Some(self.begin_write(now, Vec::new(), planned, WriteOrigin::Controller));
         }
         let mut commits = self.commits.iter();
         let Some(index) = commits.position(|commit| !commit.records.is_empty()) else {
@@ -223,15 +217,15 @@ impl LeaderState {
         };
         let commit = self.commits.get_mut(index)?;
         let waiting = commit.records.make_contiguous();
-        let least = split_index(waiting, 1);
-        let mut count = split_index(waiting, waiting.len().min(RECORDS_MAX));
+        let min_count = split_index(waiting, 1);
+        let mut count = split_index(waiting, waiting.len().min(RECORDS_PER_WRITE_MAX));
         loop {
-            let (records, later) = waiting.split_at_checked(count)?;
-            let part = Chunk {
+            let (records, remaining) = waiting.split_at_checked(count)?;
+            let chunk = Chunk {
                 records,
-                remaining: later,
+                remaining,
                 incomplete_topic: self.incomplete_topic,
-                is_minimal: count == least,
+                is_minimal: count == min_count,
             };
             let base = PlanningState {
                 image: &self.image,
@@ -240,14 +234,14 @@ impl LeaderState {
                 offset: self.next_send_offset,
                 epoch: self.term.epoch,
             };
-            match base.plan_chunk(&part) {
+            match base.plan_chunk(&chunk) {
                 Ok((image, planned)) => {
                     let records: Vec<Record> = commit.records.drain(..count).collect();
                     commit.sent += count;
                     self.apply_plan(image, &planned);
-                    return Some(self.begin_write(now, records, planned, Origin::Controller));
+                    return Some(self.begin_write(now, records, planned, WriteOrigin::Controller));
                 }
-                Err(_) if count > least => count = split_index(waiting, count / 2),
+                Err(_) if count > min_count => count = split_index(waiting, count / 2),
                 Err(reason) => {
                     tracing::error!(
                         "cannot write a change of the cluster's metadata to ZooKeeper: {reason}"
@@ -265,12 +259,12 @@ impl LeaderState {
     }
 
     /// Records the current content of a shared znode. `None` means that it does not exist.
-    pub(super) fn observe_shared_znode(&mut self, path: String, found: Option<SharedZnode>) {
-        let is_it = |write: &Write| write.path() == path;
-        let mut flight = self.in_flight.iter();
+    pub(super) fn observe_shared_znode(&mut self, path: String, znode: Option<SharedZnode>) {
+        let touches_path = |write: &Write| write.path() == path;
+        let mut in_flight = self.in_flight.iter();
         // If an in-flight write touches the znode, it is read again after that write.
-        if !flight.any(|sent| sent.writes.iter().any(is_it)) {
-            self.external_changes.insert(path, found);
+        if !in_flight.any(|sent| sent.writes.iter().any(touches_path)) {
+            self.external_changes.insert(path, znode);
         }
     }
 
@@ -283,9 +277,9 @@ impl LeaderState {
         let ZookeeperError::WriteFailed { index, .. } = error else {
             return None;
         };
-        let mut flight = self.in_flight.iter();
-        let refused = flight.find(|sent| sent.sequence == sequence)?;
-        let path = refused.writes.get(*index)?.path();
+        let mut in_flight = self.in_flight.iter();
+        let rejected = in_flight.find(|sent| sent.sequence == sequence)?;
+        let path = rejected.writes.get(*index)?.path();
         is_shared(path).then_some(path)
     }
 
@@ -293,20 +287,20 @@ impl LeaderState {
     /// because the controller has already predicted the offsets of those commits.
     fn plan_external_changes(&mut self, now: Now) -> Option<InFlightWrite> {
         let mut records = Vec::new();
-        for (path, found) in std::mem::take(&mut self.external_changes) {
-            if self.shared.get(&path) == found.as_ref() {
+        for (path, znode) in std::mem::take(&mut self.external_changes) {
+            if self.shared.get(&path) == znode.as_ref() {
                 continue;
             }
-            let data = found.as_ref().map(|node| &*node.data).unwrap_or_default();
-            let kept = self.image.security_and_quotas();
-            match reconcile_znode(&path, data, kept, &mut self.acl_ids) {
+            let data = znode.as_ref().map(|node| &*node.data).unwrap_or_default();
+            let security = self.image.security_and_quotas();
+            match reconcile_znode(&path, data, security, &mut self.acl_ids) {
                 Ok(more) => records.extend(more),
                 Err(error) => tracing::error!(
                     "{error}. Another program has changed it; until it is repaired, its previous \
                      content stays in effect and cannot be changed"
                 ),
             }
-            self.shared.set(path, found);
+            self.shared.set(path, znode);
         }
         if records.is_empty() {
             return None;
@@ -324,7 +318,7 @@ impl LeaderState {
             }
         }
         self.next_offset = self.next_offset + i64::try_from(records.len()).unwrap_or(i64::MAX);
-        Some(self.begin_write(now, records, WritePlan::default(), Origin::External))
+        Some(self.begin_write(now, records, WritePlan::default(), WriteOrigin::External))
     }
 
     /// Drops the records of a commit that cannot be written. The controller must not retry the
@@ -352,11 +346,11 @@ impl LeaderState {
                     .extend(split_cleanup(topic_cleanup(topic, &parts)));
             }
         }
-        let gone = |path: &String| {
+        let is_removed = |path: &String| {
             planned.removed.contains(path) || belongs_to_topics(path, &planned.marked_for_deletion)
         };
         if !planned.removed.is_empty() || !planned.marked_for_deletion.is_empty() {
-            self.existing_paths.retain(|path| !gone(path));
+            self.existing_paths.retain(|path| !is_removed(path));
         }
         let marks: BTreeSet<_> = planned
             .marked_for_deletion
@@ -376,7 +370,7 @@ impl LeaderState {
         now: Now,
         records: Vec<Record>,
         mut planned: WritePlan,
-        origin: Origin,
+        origin: WriteOrigin,
     ) -> InFlightWrite {
         let sequence = self.next_sequence;
         self.next_sequence += 1;
@@ -387,7 +381,7 @@ impl LeaderState {
             },
             Write::Set {
                 path: paths::COMMIT.to_owned(),
-                data: content::commit(self.term.epoch, sequence),
+                data: content::encode_commit(self.term.epoch, sequence),
                 version: Some(self.term.commit_version),
             },
         ];
@@ -425,10 +419,10 @@ impl LeaderState {
         if commit.sent == 0 && commit.records.is_empty() {
             let PendingCommit {
                 ticket,
-                has_dropped_records: is_broken,
+                has_dropped_records: is_incomplete,
                 ..
             } = self.commits.pop_front()?;
-            return Some(match is_broken {
+            return Some(match is_incomplete {
                 true => StoreEvent::OutcomeUnknown { ticket },
                 false => StoreEvent::Committed {
                     ticket,
@@ -477,9 +471,9 @@ fn belongs_to_topics(path: &str, topics: &[String]) -> bool {
 }
 
 /// Returns the paths of a topic's existing znodes.
-fn topic_paths(topic: &Topic, known: &ExistingPaths) -> BTreeSet<String> {
+fn topic_paths(topic: &Topic, existing: &ExistingPaths) -> BTreeSet<String> {
     let name = topic.name.as_str();
-    let mut parts: BTreeSet<_> = known
+    let mut parts: BTreeSet<_> = existing
         .iter()
         .filter(|path| belongs_to_topics(path, &[name.to_owned()]))
         .cloned()
@@ -495,7 +489,7 @@ fn topic_paths(topic: &Topic, known: &ExistingPaths) -> BTreeSet<String> {
 
 fn split_cleanup(writes: Vec<Write>) -> Vec<WritePlan> {
     let parts = writes.chunks(CLEANUP_DELETIONS_MAX);
-    parts.map(|part| part.to_vec().into()).collect()
+    parts.map(|chunk| chunk.to_vec().into()).collect()
 }
 
 /// Records of a commit that go into one write.
@@ -509,17 +503,17 @@ struct Chunk<'a> {
 
 /// Returns the index near `limit` at which to split `records`. A topic is never separated from its
 /// configuration.
-fn split_index(records: &[Record], most: usize) -> usize {
+fn split_index(records: &[Record], limit: usize) -> usize {
     let is_config = |record: &&Record| matches!(record, Record::Config(_));
     let is_topic = |index: usize| matches!(records.get(index), Some(Record::Topic(_)));
     let configs = records.iter().skip(1).take_while(is_config).count();
-    let least = if is_topic(0) { 1 + configs } else { 1 };
-    let before = records.get(..most).unwrap_or(records);
+    let min_count = if is_topic(0) { 1 + configs } else { 1 };
+    let before = records.get(..limit).unwrap_or(records);
     let back = before.iter().rev().take_while(is_config).count();
-    let splits = records.get(most).as_ref().is_some_and(is_config);
+    let splits = records.get(limit).as_ref().is_some_and(is_config);
     match before.len().checked_sub(back + 1) {
-        Some(topic) if splits && is_topic(topic) => topic.max(least),
-        _ => before.len().max(least),
+        Some(topic) if splits && is_topic(topic) => topic.max(min_count),
+        _ => before.len().max(min_count),
     }
 }
 
@@ -535,8 +529,8 @@ struct PlanningState<'a> {
 impl PlanningState<'_> {
     /// Returns the resulting image and the plan for a chunk. Fails if the chunk does not fit into
     /// one write.
-    fn plan_chunk(&self, part: &Chunk<'_>) -> Result<(Image, WritePlan), String> {
-        let (records, epoch) = (part.records, self.epoch);
+    fn plan_chunk(&self, chunk: &Chunk<'_>) -> Result<(Image, WritePlan), String> {
+        let (records, epoch) = (chunk.records, self.epoch);
         let replayed = replay(self.image, self.offset, epoch, records);
         let (after, delta) = replayed.map_err(|error| error.to_string())?;
         let change = ImageChange {
@@ -544,8 +538,8 @@ impl PlanningState<'_> {
             after: &after,
             delta: &delta,
             records,
-            remaining: part.remaining,
-            incomplete_topic: part.incomplete_topic,
+            remaining: chunk.remaining,
+            incomplete_topic: chunk.incomplete_topic,
             epoch,
             shared: self.shared,
         };
@@ -554,8 +548,8 @@ impl PlanningState<'_> {
             return Err("a large topic needs a separate write to be deleted".to_owned());
         }
         let bytes: usize = planned.writes.iter().map(estimated_size).sum();
-        let limit = if part.is_minimal {
-            RECORD_BYTES_MAX
+        let limit = if chunk.is_minimal {
+            UNSPLITTABLE_WRITE_BYTES_MAX
         } else {
             WRITE_BYTES_MAX
         };
@@ -578,17 +572,3 @@ fn estimated_size(write: &Write) -> usize {
     };
     OPERATION_OVERHEAD_BYTES + write.path().len() + data
 }
-// RENAME all lead active
-// RENAME all picture cache
-// RENAME all known existing
-// RENAME all found znode
-// RENAME all part chunk
-// RENAME all least min_count
-// RENAME all most limit
-// RENAME all is_it touches_path
-// RENAME all flight in_flight
-// RENAME all refused rejected
-// RENAME all kept security
-// RENAME all gone is_removed
-// RENAME all is_broken is_incomplete
-// RENAME all later remaining

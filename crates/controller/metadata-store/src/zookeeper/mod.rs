@@ -38,7 +38,7 @@ use id_conflict::{IdOwner, SessionFiles};
 pub use import::{ImportBlocker, ImportPlan, SkippedZnodes, ZnodeTree, plan_import};
 pub use leader_state::TOPIC_BYTES_MAX;
 use leader_state::{LeaderState, Term};
-use operations::Purpose;
+use operations::OperationPurpose;
 use sessions::BrokerSession;
 use znodes::ZnodeCache;
 pub use znodes::paths::secure_access;
@@ -84,7 +84,7 @@ pub struct Zookeeper {
     /// While disconnected, the earliest time at which the session may have expired.
     session_deadline: Instant,
     next_operation: u64,
-    pending_operations: BTreeMap<OperationId, Purpose>,
+    pending_operations: BTreeMap<OperationId, OperationPurpose>,
     cluster_id: Option<String>,
     /// Highest controller epoch that this node has seen.
     highest_seen_epoch: ControllerEpoch,
@@ -100,10 +100,8 @@ pub struct Zookeeper {
     /// Earliest time of the next election attempt.
     elect_at: Instant,
     /// Until this time, other nodes get a head start in elections.
-    // RENAME defers_until defer_elections_until
-    defers_until: Instant,
-    // RENAME was_vacant was_controller_absent
-    was_vacant: bool,
+    defer_elections_until: Instant,
+    was_controller_absent: bool,
     /// Time at which to re-read the controller znodes after an invalid epoch was found.
     reread_controller_at: Instant,
     reported_leader: (ControllerEpoch, Option<BrokerId>),
@@ -148,8 +146,8 @@ impl Zookeeper {
             dead_controller: None,
             pending_election: None,
             elect_at: Instant(0),
-            defers_until: Instant(0),
-            was_vacant: false,
+            defer_elections_until: Instant(0),
+            was_controller_absent: false,
             reread_controller_at: Instant::NEVER,
             reported_leader: (ControllerEpoch(0), None),
             brokers: BTreeMap::new(),
@@ -212,7 +210,7 @@ impl Zookeeper {
             || self
                 .pending_operations
                 .values()
-                .any(|asked| matches!(asked, Purpose::Resignation))
+                .any(|purpose| matches!(purpose, OperationPurpose::Resignation))
     }
 
     /// Closes the session, which deletes the node's ephemeral znodes. The store ignores all later
@@ -259,10 +257,10 @@ impl Store for Zookeeper {
         effects: &mut Effects,
     ) {
         match &mut self.role {
-            Role::Active(lead)
-                if lead.term.epoch == epoch && !lead.is_stepping_down && !self.failed =>
+            Role::Active(active)
+                if active.term.epoch == epoch && !active.is_stepping_down && !self.failed =>
             {
-                lead.queue_commit(ticket, records, effects);
+                active.queue_commit(ticket, records, effects);
                 self.send_queued_writes(now, effects);
             }
             _ => effects
@@ -273,10 +271,10 @@ impl Store for Zookeeper {
 
     fn resign(&mut self, now: Now, epoch: ControllerEpoch, effects: &mut Effects) {
         match &mut self.role {
-            Role::Active(lead) if lead.term.epoch == epoch => {
+            Role::Active(active) if active.term.epoch == epoch => {
                 self.campaigning = false;
-                lead.is_stepping_down = true;
-                lead.is_resigning = true;
+                active.is_stepping_down = true;
+                active.is_resigning = true;
                 self.maybe_step_down(now, effects);
             }
             _ => {}
@@ -285,7 +283,7 @@ impl Store for Zookeeper {
 
     fn next_offset(&self) -> Offset {
         match &self.role {
-            Role::Active(lead) => lead.next_offset,
+            Role::Active(active) => active.next_offset,
             _ => leader_state::log_start(self.reported_leader.0),
         }
     }
@@ -306,8 +304,9 @@ impl Store for Zookeeper {
         records: &mut dyn Iterator<Item = Record>,
         _effects: &mut Effects,
     ) -> io::Result<()> {
-        if let Role::Active(lead) = &mut self.role {
-            lead.log
+        if let Role::Active(active) = &mut self.role {
+            active
+                .log
                 .save_snapshot(last.offset.next(), written_at, records);
         }
         Ok(())
@@ -315,7 +314,7 @@ impl Store for Zookeeper {
 
     fn bytes_since_snapshot(&self) -> u64 {
         match &self.role {
-            Role::Active(lead) => lead.log.bytes_since_snapshot(),
+            Role::Active(active) => active.log.bytes_since_snapshot(),
             _ => 0,
         }
     }
@@ -339,8 +338,8 @@ impl Store for Zookeeper {
                 self.on_session(now, state, effects);
             }
             ZookeeperEvent::Done(operation, result) => {
-                if let Some(asked) = self.pending_operations.remove(&operation) {
-                    self.on_operation_completed(now, asked, result, effects);
+                if let Some(purpose) = self.pending_operations.remove(&operation) {
+                    self.on_operation_completed(now, purpose, result, effects);
                 }
             }
             ZookeeperEvent::Changed(number, path, change) if number == self.session_number => {
@@ -353,7 +352,7 @@ impl Store for Zookeeper {
 
     fn rejection_reason(&self, records: &[Record]) -> Option<String> {
         match &self.role {
-            Role::Active(lead) => lead.rejection_reason(records),
+            Role::Active(active) => active.rejection_reason(records),
             _ => None,
         }
     }
@@ -391,27 +390,23 @@ impl Store for Zookeeper {
         if self.failed {
             return Instant::NEVER;
         }
-        let elect_at = if self.is_waiting_to_elect() {
+        let elect_at = if self.can_start_election() {
             self.elect_at
         } else {
             Instant::NEVER
         };
-        let may_end_at = match self.connected {
+        let session_deadline = match self.connected {
             true => Instant::NEVER,
             false => self.session_deadline,
         };
         let old_notifications = match &self.role {
-            Role::Active(lead) if self.connected => lead.old_notifications.next_scan_at,
+            Role::Active(active) if self.connected => active.old_notifications.next_scan_at,
             _ => Instant::NEVER,
         };
-        let waits = self
+        let other_deadline = self
             .reread_controller_at
             .min(self.id_conflict_deadline)
             .min(old_notifications);
-        elect_at.min(may_end_at).min(waits)
+        elect_at.min(session_deadline).min(other_deadline)
     }
 }
-// RENAME all lead active
-// RENAME all asked purpose
-// RENAME all may_end_at session_deadline
-// RENAME all waits other_deadline

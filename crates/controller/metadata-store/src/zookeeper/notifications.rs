@@ -6,7 +6,7 @@ use std::time::Duration;
 use environment::{Operation, OperationResponse, Write, ZookeeperError};
 use types::{Instant, Now};
 
-use super::operations::Purpose;
+use super::operations::OperationPurpose;
 use super::znodes::paths;
 use super::{Role, Zookeeper};
 use crate::Effects;
@@ -37,10 +37,10 @@ impl OldNotifications {
 impl Zookeeper {
     /// Deletes the notifications found by the previous scan and starts a new scan, if one is due.
     pub(super) fn delete_old_notifications(&mut self, now: Now, effects: &mut Effects) {
-        let Role::Active(lead) = &mut self.role else {
+        let Role::Active(active) = &mut self.role else {
             return;
         };
-        let old = &mut lead.old_notifications;
+        let old = &mut active.old_notifications;
         if old.next_scan_at > now.instant {
             return;
         }
@@ -49,10 +49,10 @@ impl Zookeeper {
             let version = None;
             let delete = Operation::Write(vec![Write::Delete { path, version }]);
             // Another process may already have deleted the znode.
-            self.submit(Purpose::Deletion, delete, effects);
+            self.submit(OperationPurpose::Deletion, delete, effects);
         }
         for parent in paths::NOTIFICATIONS {
-            let purpose = Purpose::Notifications(parent);
+            let purpose = OperationPurpose::Notifications(parent);
             self.submit(purpose, Operation::Children(parent.to_owned()), effects);
         }
     }
@@ -62,16 +62,15 @@ impl Zookeeper {
         parent: &str,
         result: Result<OperationResponse, ZookeeperError>,
     ) {
-        if let (Role::Active(lead), Ok(OperationResponse::Children(names))) =
+        if let (Role::Active(active), Ok(OperationResponse::Children(names))) =
             (&mut self.role, result)
         {
-            let is_one = |name: &String| PREFIXES.iter().any(|prefix| name.starts_with(prefix));
-            let names = names.iter().filter(|name| is_one(name));
+            let is_notification =
+                |name: &String| PREFIXES.iter().any(|prefix| name.starts_with(prefix));
+            let names = names.iter().filter(|name| is_notification(name));
             let paths = names.take(DELETIONS_PER_ROUND_MAX);
             let paths = paths.map(|name| format!("{parent}/{name}"));
-            lead.old_notifications.paths.extend(paths);
+            active.old_notifications.paths.extend(paths);
         }
     }
 }
-// RENAME all lead active
-// RENAME all is_one is_notification

@@ -14,8 +14,7 @@ use crate::Effects;
 
 /// The purpose of an in-flight operation, which selects the handler for its result.
 #[derive(Clone, PartialEq, Eq, Debug)]
-// RENAME Purpose OperationPurpose
-pub(super) enum Purpose {
+pub(super) enum OperationPurpose {
     /// Creates one of the znodes that every cluster starts with.
     CreateInitialZnode(String),
     /// Checks whether the znodes belong to a Highwater cluster.
@@ -66,7 +65,12 @@ pub(super) fn describe_failure(result: &Result) -> String {
 }
 
 impl Zookeeper {
-    pub(super) fn submit(&mut self, purpose: Purpose, operation: Operation, effects: &mut Effects) {
+    pub(super) fn submit(
+        &mut self,
+        purpose: OperationPurpose,
+        operation: Operation,
+        effects: &mut Effects,
+    ) {
         self.next_operation += 1;
         let id = OperationId(self.next_operation);
         let operation = match self.settings.chroot.is_empty() {
@@ -78,14 +82,14 @@ impl Zookeeper {
         effects.outputs.push(Output::Zookeeper(request));
     }
 
-    pub(super) fn get(&mut self, purpose: Purpose, path: &str, effects: &mut Effects) {
+    pub(super) fn get(&mut self, purpose: OperationPurpose, path: &str, effects: &mut Effects) {
         self.submit(purpose, Operation::Get(path.to_owned()), effects);
     }
 
     pub(super) fn watch_subtree(&mut self, path: &str, effects: &mut Effects) {
         let (path, recursive) = (path.to_owned(), true);
         self.submit(
-            Purpose::Watch,
+            OperationPurpose::Watch,
             Operation::Watch { path, recursive },
             effects,
         );
@@ -94,7 +98,7 @@ impl Zookeeper {
     fn watch_znode(&mut self, path: &str, effects: &mut Effects) {
         let (path, recursive) = (path.to_owned(), false);
         self.submit(
-            Purpose::Watch,
+            OperationPurpose::Watch,
             Operation::Watch { path, recursive },
             effects,
         );
@@ -133,8 +137,8 @@ impl Zookeeper {
                     .session
                     .map_or(std::time::Duration::ZERO, |(_, timeout)| timeout);
                 self.session_deadline = last_heard + timeout;
-                if let Role::Active(lead) = &mut self.role {
-                    lead.is_in_doubt = true;
+                if let Role::Active(active) = &mut self.role {
+                    active.is_in_doubt = true;
                 }
             }
             SessionState::Expired => {
@@ -178,23 +182,27 @@ impl Zookeeper {
 
     fn join_cluster(&mut self, effects: &mut Effects) {
         if matches!(self.role, Role::Active(_)) {
-            self.submit(Purpose::Watch, Operation::Sync, effects);
+            self.submit(OperationPurpose::Watch, Operation::Sync, effects);
         }
         self.watch_znode(paths::CONTROLLER, effects);
         self.watch_subtree(paths::BROKER_IDS, effects);
-        self.get(Purpose::ClusterId, paths::CLUSTER_ID, effects);
+        self.get(OperationPurpose::ClusterId, paths::CLUSTER_ID, effects);
         self.refresh_controller(effects);
         let ids = Operation::Children(paths::BROKER_IDS.to_owned());
-        self.submit(Purpose::BrokerIds, ids, effects);
+        self.submit(OperationPurpose::BrokerIds, ids, effects);
         match &self.role {
             Role::Standby => self.start_caching(effects),
             Role::Loading(_) => {
                 self.start_caching(effects);
-                self.submit(Purpose::SyncAfterElection, Operation::Sync, effects);
+                self.submit(
+                    OperationPurpose::SyncAfterElection,
+                    Operation::Sync,
+                    effects,
+                );
             }
             Role::Active(_) => {
                 self.watch_shared(effects);
-                self.get(Purpose::LastCommit, paths::COMMIT, effects);
+                self.get(OperationPurpose::LastCommit, paths::COMMIT, effects);
             }
         }
     }
@@ -222,27 +230,31 @@ impl Zookeeper {
             data,
             ephemeral: false,
         };
-        let mark = vec![
+        let marker_writes = vec![
             create(
                 paths::CONTROLLER_EPOCH,
-                content::controller_epoch(types::ControllerEpoch(0)),
+                content::encode_controller_epoch(types::ControllerEpoch(0)),
             ),
             create(paths::HIGHWATER_ROOT, bytes::Bytes::new()),
             create(paths::COMMIT, bytes::Bytes::new()),
         ];
-        let purpose = Purpose::CreateInitialZnode(paths::COMMIT.to_owned());
-        self.submit(purpose, Operation::Write(mark), effects);
-        self.get(Purpose::ReadMarker, paths::COMMIT, effects);
+        let purpose = OperationPurpose::CreateInitialZnode(paths::COMMIT.to_owned());
+        self.submit(purpose, Operation::Write(marker_writes), effects);
+        self.get(OperationPurpose::ReadMarker, paths::COMMIT, effects);
     }
 
     fn create_initial_znodes(&mut self, effects: &mut Effects) {
         for path in paths::INITIAL_ZNODES {
             self.create_initial_znode(path, bytes::Bytes::new(), effects);
         }
-        self.create_initial_znode(paths::KAFKA_FEATURES, content::no_features(), effects);
+        self.create_initial_znode(
+            paths::KAFKA_FEATURES,
+            content::encode_empty_features(),
+            effects,
+        );
         // A node that already belongs to a cluster must not create a new one in an empty tree.
         if self.settings.cluster_id.is_none() {
-            let data = content::cluster_id(&self.settings.proposed_cluster_id);
+            let data = content::encode_cluster_id(&self.settings.proposed_cluster_id);
             self.create_initial_znode(paths::CLUSTER_ID, data, effects);
         }
     }
@@ -253,14 +265,14 @@ impl Zookeeper {
             data,
             ephemeral: false,
         };
-        let purpose = Purpose::CreateInitialZnode(path.to_owned());
+        let purpose = OperationPurpose::CreateInitialZnode(path.to_owned());
         self.submit(purpose, Operation::Write(vec![create]), effects);
     }
 
     pub(super) fn on_operation_completed(
         &mut self,
         now: Now,
-        purpose: Purpose,
+        purpose: OperationPurpose,
         result: Result,
         effects: &mut Effects,
     ) {
@@ -269,11 +281,11 @@ impl Zookeeper {
             return;
         }
         match purpose {
-            Purpose::CreateInitialZnode(path) => {
+            OperationPurpose::CreateInitialZnode(path) => {
                 self.on_initial_znode_created(&path, result, effects)
             }
-            Purpose::ReadMarker => self.on_marker(result, effects),
-            Purpose::Watch => {
+            OperationPurpose::ReadMarker => self.on_marker(result, effects),
+            OperationPurpose::Watch => {
                 if let Err(error) = result {
                     tracing::error!(
                         "ZooKeeper does not report changes of znodes ({error}): use ZooKeeper 3.6 \
@@ -281,37 +293,41 @@ impl Zookeeper {
                     );
                 }
             }
-            Purpose::DeleteStaleController if result.is_ok() => self.refresh_controller(effects),
-            Purpose::ClusterId => self.on_cluster_id(now, result, effects),
-            Purpose::Epoch => self.on_epoch(now, result, EpochRead::MaybeStale, effects),
-            Purpose::SyncedEpoch => self.on_epoch(now, result, EpochRead::Synced, effects),
-            Purpose::Controller => self.on_controller(now, result, effects),
-            Purpose::BrokerIds => self.on_broker_ids(result, effects),
-            Purpose::Broker(broker) => self.on_broker(broker, result, effects),
-            Purpose::Registration => self.on_registration(now, result, effects),
-            Purpose::RegistrationOwner => self.on_registration_owner(now, result, effects),
-            Purpose::Data(path) => self.on_data(now, path, result, effects),
-            Purpose::Children(path) => self.on_children(now, path, result, effects),
-            Purpose::Election | Purpose::DeleteStaleController => {
+            OperationPurpose::DeleteStaleController if result.is_ok() => {
+                self.refresh_controller(effects)
+            }
+            OperationPurpose::ClusterId => self.on_cluster_id(now, result, effects),
+            OperationPurpose::Epoch => self.on_epoch(now, result, EpochRead::MaybeStale, effects),
+            OperationPurpose::SyncedEpoch => self.on_epoch(now, result, EpochRead::Synced, effects),
+            OperationPurpose::Controller => self.on_controller(now, result, effects),
+            OperationPurpose::BrokerIds => self.on_broker_ids(result, effects),
+            OperationPurpose::Broker(broker) => self.on_broker(broker, result, effects),
+            OperationPurpose::Registration => self.on_registration(now, result, effects),
+            OperationPurpose::RegistrationOwner => self.on_registration_owner(now, result, effects),
+            OperationPurpose::Data(path) => self.on_data(now, path, result, effects),
+            OperationPurpose::Children(path) => self.on_children(now, path, result, effects),
+            OperationPurpose::Election | OperationPurpose::DeleteStaleController => {
                 self.on_election(now, result, effects)
             }
-            Purpose::LastCommit => self.on_last_commit(now, result, effects),
-            Purpose::SyncAfterElection => {
+            OperationPurpose::LastCommit => self.on_last_commit(now, result, effects),
+            OperationPurpose::SyncAfterElection => {
                 self.synced = true;
                 self.maybe_become_active(now, effects);
             }
-            Purpose::Commit(sequence) => self.on_committed(now, sequence, result, effects),
-            Purpose::CreateParent(path) => {
+            OperationPurpose::Commit(sequence) => self.on_committed(now, sequence, result, effects),
+            OperationPurpose::CreateParent(path) => {
                 if let Err(ZookeeperError::WriteFailed { error, .. }) = result
                     && *error != ZookeeperError::NodeExists
                 {
                     tracing::error!("the znode {path} cannot be created: {error}");
                 }
             }
-            Purpose::Shared(path) => self.on_shared(now, path, result, effects),
-            Purpose::SharedChildren(path) => self.on_shared_children(&path, result, effects),
-            Purpose::Notifications(parent) => self.on_notifications(parent, result),
-            Purpose::Resignation | Purpose::Deletion => {}
+            OperationPurpose::Shared(path) => self.on_shared(now, path, result, effects),
+            OperationPurpose::SharedChildren(path) => {
+                self.on_shared_children(&path, result, effects)
+            }
+            OperationPurpose::Notifications(parent) => self.on_notifications(parent, result),
+            OperationPurpose::Resignation | OperationPurpose::Deletion => {}
         }
     }
 
@@ -357,17 +373,17 @@ impl Zookeeper {
 
 /// Prefixes all paths of `operation` with `chroot`.
 fn with_chroot(chroot: &str, operation: Operation) -> Operation {
-    let under = |path: String| format!("{chroot}{path}");
+    let prefixed = |path: String| format!("{chroot}{path}");
     match operation {
-        Operation::Get(path) => Operation::Get(under(path)),
-        Operation::Children(path) => Operation::Children(under(path)),
+        Operation::Get(path) => Operation::Get(prefixed(path)),
+        Operation::Children(path) => Operation::Children(prefixed(path)),
         Operation::Sync => Operation::Sync,
         Operation::Watch { path, recursive } => Operation::Watch {
-            path: under(path),
+            path: prefixed(path),
             recursive,
         },
         Operation::Unwatch { path, recursive } => Operation::Unwatch {
-            path: under(path),
+            path: prefixed(path),
             recursive,
         },
         Operation::Write(writes) => {
@@ -379,6 +395,3 @@ fn with_chroot(chroot: &str, operation: Operation) -> Operation {
         }
     }
 }
-// RENAME all lead active
-// RENAME all under prefixed
-// RENAME all mark marker_writes

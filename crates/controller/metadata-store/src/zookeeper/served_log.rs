@@ -120,12 +120,12 @@ impl ServedLog {
     }
 
     fn fetch_outcome(&self, requested: LogPosition) -> FetchPlan {
-        let own = requested.epoch.0 == self.epoch.0;
-        if requested.offset < self.start || requested.offset == self.start && !own {
+        let is_same_epoch = requested.epoch.0 == self.epoch.0;
+        if requested.offset < self.start || requested.offset == self.start && !is_same_epoch {
             // Another controller's log is not a prefix of this one, so the fetcher must load the
             // snapshot.
             FetchPlan::Snapshot(self.position(self.start))
-        } else if requested.offset > self.end || !own {
+        } else if requested.offset > self.end || !is_same_epoch {
             FetchPlan::Diverging(self.position(self.end))
         } else {
             FetchPlan::Read { until: self.end }
@@ -167,23 +167,23 @@ impl Zookeeper {
 
     pub(super) fn handle_fetch(&self, fetch: &LogFetch) -> FetchedLog {
         let request = &fetch.request;
-        let refusal = self.check_request(request.cluster_id.as_deref(), request.leader_epoch);
+        let rejection = self.check_request(request.cluster_id.as_deref(), request.leader_epoch);
         let (epoch, leader) = self.leader();
         let mut fetched = FetchedLog {
-            outcome: FetchPlan::Rejected(refusal.unwrap_or(QuorumError::NotLeader)),
+            outcome: FetchPlan::Rejected(rejection.unwrap_or(QuorumError::NotLeader)),
             epoch,
             leader,
             high_watermark: self.log_end(),
             log_start_offset: Offset::ZERO,
             records: Records::default(),
         };
-        if let Role::Active(lead) = &self.role {
-            fetched.log_start_offset = lead.log.start;
-            if refusal.is_none() {
-                fetched.outcome = lead.log.fetch_outcome(request.log_end);
+        if let Role::Active(active) = &self.role {
+            fetched.log_start_offset = active.log.start;
+            if rejection.is_none() {
+                fetched.outcome = active.log.fetch_outcome(request.log_end);
             }
             if matches!(fetched.outcome, FetchPlan::Read { .. }) {
-                fetched.records = lead.log.read(request.log_end.offset, fetch.bytes_max);
+                fetched.records = active.log.read(request.log_end.offset, fetch.bytes_max);
             }
         }
         fetched
@@ -195,15 +195,15 @@ impl Zookeeper {
         request: &SnapshotRequest,
         bytes_max: u64,
     ) -> Result<SnapshotPart, QuorumError> {
-        if let Some(refusal) =
+        if let Some(rejection) =
             self.check_request(request.cluster_id.as_deref(), request.leader_epoch)
         {
-            return Err(refusal);
+            return Err(rejection);
         }
-        let Role::Active(lead) = &self.role else {
+        let Role::Active(active) = &self.role else {
             return Err(QuorumError::NotLeader);
         };
-        let log = &lead.log;
+        let log = &active.log;
         if request.snapshot != log.position(log.start) {
             return Err(QuorumError::NoSnapshot);
         }
@@ -212,10 +212,10 @@ impl Zookeeper {
         if from >= size {
             return Err(QuorumError::Position);
         }
-        let most = usize::try_from(bytes_max.max(1)).unwrap_or(usize::MAX);
+        let len_max = usize::try_from(bytes_max.max(1)).unwrap_or(usize::MAX);
         let bytes = log
             .snapshot
-            .slice(from..size.min(from.saturating_add(most)));
+            .slice(from..size.min(from.saturating_add(len_max)));
         Ok(SnapshotPart {
             size: size as u64,
             bytes: Records {
@@ -224,7 +224,3 @@ impl Zookeeper {
         })
     }
 }
-// RENAME all lead active
-// RENAME all refusal rejection
-// RENAME all own is_same_epoch
-// RENAME all most len_max

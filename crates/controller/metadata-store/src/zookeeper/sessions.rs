@@ -4,7 +4,7 @@
 use environment::{Change, Operation, OperationResponse, Stat, Write, ZookeeperError};
 use types::{BrokerId, Instant, Now};
 
-use super::operations::Purpose;
+use super::operations::OperationPurpose;
 use super::znodes::paths;
 use super::znodes::registrations::{self, BrokerAddress};
 use super::{Role, Zookeeper};
@@ -26,7 +26,7 @@ impl Zookeeper {
         self.save_session_id();
         let create = self.broker_znode_write(now);
         self.submit(
-            Purpose::Registration,
+            OperationPurpose::Registration,
             Operation::Write(vec![create]),
             effects,
         );
@@ -35,7 +35,7 @@ impl Zookeeper {
     pub(super) fn broker_znode_write(&self, now: Now) -> Write {
         Write::Create {
             path: paths::broker_id(self.settings.node),
-            data: registrations::broker_address(&self.settings.address, now.wall.0),
+            data: registrations::encode_broker_address(&self.settings.address, now.wall.0),
             ephemeral: true,
         }
     }
@@ -46,7 +46,7 @@ impl Zookeeper {
             Err(ZookeeperError::WriteFailed { .. }) => {
                 // The znode already exists. Check which session owns it.
                 let path = paths::broker_id(self.settings.node);
-                self.get(Purpose::RegistrationOwner, &path, effects);
+                self.get(OperationPurpose::RegistrationOwner, &path, effects);
             }
             Err(error) => tracing::error!("cannot register this broker in ZooKeeper: {error}"),
         }
@@ -67,9 +67,9 @@ impl Zookeeper {
         result: Result,
         effects: &mut Effects,
     ) {
-        let own = self.session.map(|(id, _)| id);
+        let session_id = self.session.map(|(id, _)| id);
         match result {
-            Ok(OperationResponse::Node(_, stat)) if Some(stat.owner) == own => {
+            Ok(OperationResponse::Node(_, stat)) if Some(stat.owner) == session_id => {
                 self.on_registered(now, effects)
             }
             Ok(OperationResponse::Node(..)) if self.is_registered => {
@@ -90,17 +90,21 @@ impl Zookeeper {
             .iter()
             .filter_map(|name| name.parse().ok().map(BrokerId))
             .collect();
-        let gone: Vec<_> = self
+        let expired: Vec<_> = self
             .brokers
             .keys()
             .filter(|id| !ids.contains(id))
             .copied()
             .collect();
-        for broker in gone {
+        for broker in expired {
             self.on_broker_down(broker, effects);
         }
         for broker in ids {
-            self.get(Purpose::Broker(broker), &paths::broker_id(broker), effects);
+            self.get(
+                OperationPurpose::Broker(broker),
+                &paths::broker_id(broker),
+                effects,
+            );
         }
     }
 
@@ -129,11 +133,11 @@ impl Zookeeper {
         effects: &mut Effects,
     ) {
         let created = stat.created;
-        let known = self
+        let previous_zxid = self
             .brokers
             .get(&broker)
             .map(|session| session.creation_zxid);
-        if known.is_some_and(|known| known != created) {
+        if previous_zxid.is_some_and(|previous_zxid| previous_zxid != created) {
             self.on_broker_down(broker, effects);
         }
         self.brokers.insert(
@@ -143,7 +147,7 @@ impl Zookeeper {
                 address,
             },
         );
-        if known != Some(created) && matches!(self.role, Role::Active(_)) {
+        if previous_zxid != Some(created) && matches!(self.role, Role::Active(_)) {
             effects
                 .events
                 .push(StoreEvent::Session { broker, up: true });
@@ -167,10 +171,14 @@ impl Zookeeper {
     ) {
         match change {
             Change::Created | Change::Data => {
-                self.get(Purpose::Broker(broker), &paths::broker_id(broker), effects);
+                self.get(
+                    OperationPurpose::Broker(broker),
+                    &paths::broker_id(broker),
+                    effects,
+                );
                 if broker == self.settings.node && self.is_registered {
                     self.get(
-                        Purpose::RegistrationOwner,
+                        OperationPurpose::RegistrationOwner,
                         &paths::broker_id(broker),
                         effects,
                     );
@@ -178,8 +186,8 @@ impl Zookeeper {
             }
             Change::Deleted => {
                 self.on_broker_down(broker, effects);
-                let waits = self.id_conflict_deadline != Instant::NEVER;
-                if broker == self.settings.node && (self.is_registered || waits) {
+                let is_waiting = self.id_conflict_deadline != Instant::NEVER;
+                if broker == self.settings.node && (self.is_registered || is_waiting) {
                     // The znode was deleted manually, or the session that this node was waiting for
                     // has expired.
                     self.register(now, effects);
@@ -189,7 +197,3 @@ impl Zookeeper {
         }
     }
 }
-// RENAME all own session_id
-// RENAME all known previous_zxid
-// RENAME all gone expired
-// RENAME all waits is_waiting

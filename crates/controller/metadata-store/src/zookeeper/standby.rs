@@ -4,7 +4,7 @@ use bytes::Bytes;
 use environment::{Change, Operation, OperationResponse, Stat, ZookeeperError};
 use types::Now;
 
-use super::operations::{Purpose, describe_failure};
+use super::operations::{OperationPurpose, describe_failure};
 use super::znodes::{ReadScope, paths, read_scope};
 use super::{Role, Zookeeper};
 use crate::Effects;
@@ -43,7 +43,7 @@ impl Zookeeper {
             let path = path.to_owned();
             let recursive = true;
             self.submit(
-                Purpose::Watch,
+                OperationPurpose::Watch,
                 Operation::Unwatch { path, recursive },
                 effects,
             );
@@ -51,18 +51,22 @@ impl Zookeeper {
     }
 
     fn load_into_cache(&mut self, path: &str, effects: &mut Effects) {
-        let needed = read_scope(path);
-        if needed == ReadScope::Presence {
+        let scope = read_scope(path);
+        if scope == ReadScope::Presence {
             self.cache.entry(path.to_owned()).or_default();
         }
-        if matches!(needed, ReadScope::Data | ReadScope::All) {
+        if matches!(scope, ReadScope::Data | ReadScope::All) {
             self.pending_reads += 1;
-            self.get(Purpose::Data(path.to_owned()), path, effects);
+            self.get(OperationPurpose::Data(path.to_owned()), path, effects);
         }
-        if matches!(needed, ReadScope::Children | ReadScope::All) {
+        if matches!(scope, ReadScope::Children | ReadScope::All) {
             self.pending_reads += 1;
             let children = Operation::Children(path.to_owned());
-            self.submit(Purpose::Children(path.to_owned()), children, effects);
+            self.submit(
+                OperationPurpose::Children(path.to_owned()),
+                children,
+                effects,
+            );
         }
     }
 
@@ -134,7 +138,7 @@ impl Zookeeper {
             Change::Data => {
                 if matches!(read_scope(path), ReadScope::Data | ReadScope::All) {
                     self.pending_reads += 1;
-                    self.get(Purpose::Data(path.to_owned()), path, effects);
+                    self.get(OperationPurpose::Data(path.to_owned()), path, effects);
                 }
             }
             Change::Deleted => {
@@ -149,4 +153,3 @@ impl Zookeeper {
         self.synced && self.pending_reads == 0 && matches!(self.role, Role::Loading(_))
     }
 }
-// RENAME all needed scope

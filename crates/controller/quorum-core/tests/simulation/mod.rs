@@ -15,8 +15,7 @@ use types::{BrokerId, Instant, LeaderEpoch, Offset};
 pub(crate) const SNAPSHOT_BYTES: u64 = 100;
 const CHUNK_BYTES: u64 = 40;
 const RECORDS_PER_FETCH: usize = 5;
-// RENAME POLL FETCH_MAX_WAIT
-const POLL: Duration = Duration::from_millis(400);
+const FETCH_MAX_WAIT: Duration = Duration::from_millis(400);
 
 /// A record: the epoch in which it was written and a unique number.
 pub(crate) type Entry = (LeaderEpoch, u64);
@@ -272,11 +271,11 @@ impl Simulation {
 
     /// Returns the established leader with the highest epoch.
     pub(crate) fn leader(&self) -> Option<BrokerId> {
-        let won = self
+        let leaders = self
             .members
             .iter()
             .filter_map(|(id, member)| Some((member.established_epoch?, *id)));
-        won.max().map(|(_, id)| id)
+        leaders.max().map(|(_, id)| id)
     }
 
     /// Appends `count` records in one batch, if the member is an established leader.
@@ -303,7 +302,7 @@ impl Simulation {
     /// Sends a crafted vote request to the member `voter`.
     pub(crate) fn send_vote_request(
         &mut self,
-        of: BrokerId,
+        voter: BrokerId,
         candidate: BrokerId,
         epoch: i32,
         pre_vote: bool,
@@ -318,7 +317,7 @@ impl Simulation {
             },
             pre_vote,
         };
-        self.call_member(of, |quorum, log, now, out| {
+        self.call_member(voter, |quorum, log, now, out| {
             quorum.on_vote(now, &request, log, out)
         })
     }
@@ -352,12 +351,17 @@ impl Simulation {
     }
 
     /// Runs until `done` returns true. Panics after `limit`.
-    pub(crate) fn run_until(&mut self, what: &str, limit: Duration, done: impl Fn(&Self) -> bool) {
+    pub(crate) fn run_until(
+        &mut self,
+        description: &str,
+        limit: Duration,
+        done: impl Fn(&Self) -> bool,
+    ) {
         let end = self.now + limit;
         while !done(self) {
             assert!(
                 self.now < end,
-                "not within {limit:?}: {what}\n{}",
+                "not within {limit:?}: {description}\n{}",
                 self.describe()
             );
             self.run_for(Duration::from_millis(1));
@@ -424,7 +428,7 @@ impl Simulation {
         let member = self.members.get_mut(&id).expect("a member");
         let mut quorum = member.quorum.take().expect("it runs");
         let mut out = Vec::new();
-        let answer = call(&mut quorum, &member.log, now, &mut out);
+        let result = call(&mut quorum, &member.log, now, &mut out);
         member.quorum = Some(quorum);
         self.perform_actions(id, out);
         self.serve_parked(id);
@@ -436,7 +440,7 @@ impl Simulation {
                 self.schedule(after, Event::Tick(id, run));
             }
         }
-        answer
+        result
     }
 
     fn perform_actions(&mut self, id: BrokerId, actions: Vec<Action>) {
@@ -512,7 +516,7 @@ impl Simulation {
                     self.check_committed(id, self.committed.len());
                 }
                 Action::LeadershipLost(_) => member.established_epoch = None,
-                Action::Fail(why) => panic!("member {id} failed: {why}\n{}", self.describe()),
+                Action::Fail(reason) => panic!("member {id} failed: {reason}\n{}", self.describe()),
             }
         }
         if truncated {
@@ -547,9 +551,10 @@ impl Simulation {
 
     /// Asserts that a majority has flushed the same records as the leader, up to `to`.
     fn check_majority(&self, leader: BrokerId, to: usize) {
-        let own = &self.members[&leader].log.entries;
+        let leader_entries = &self.members[&leader].log.entries;
         let holds = |member: &&Member| {
-            let has = member.log.flushed >= to && member.log.entries.get(..to) == own.get(..to);
+            let has = member.log.flushed >= to
+                && member.log.entries.get(..to) == leader_entries.get(..to);
             // The member may have acknowledged the records before it lost its directory.
             has || member.lost_length >= to
         };
@@ -574,8 +579,8 @@ impl Simulation {
             self.committed[..known],
             "{id} has diverging committed records"
         );
-        let news = log.entries[known..to].to_vec();
-        self.committed.extend(news);
+        let new_entries = log.entries[known..to].to_vec();
+        self.committed.extend(new_entries);
     }
 
     fn flush_later(&mut self, id: BrokerId) {
@@ -614,25 +619,25 @@ impl Simulation {
         }
         match request {
             Request::Vote(request) => {
-                let answer = self.call_member(id, |quorum, log, now, out| {
+                let result = self.call_member(id, |quorum, log, now, out| {
                     quorum.on_vote(now, &request, log, out)
                 });
-                self.respond(id, from, run, tag, Response::Vote(answer), Vec::new());
+                self.respond(id, from, run, tag, Response::Vote(result), Vec::new());
             }
             Request::BeginQuorumEpoch(request) => {
-                let answer = self.call_member(id, |quorum, log, now, out| {
+                let result = self.call_member(id, |quorum, log, now, out| {
                     quorum.on_begin_quorum_epoch(now, &request, log, out)
                 });
-                self.respond(id, from, run, tag, Response::Epoch(answer), Vec::new());
+                self.respond(id, from, run, tag, Response::Epoch(result), Vec::new());
             }
             Request::EndQuorumEpoch(request) => {
-                let answer = self.call_member(id, |quorum, log, now, out| {
+                let result = self.call_member(id, |quorum, log, now, out| {
                     quorum.on_end_quorum_epoch(now, &request, log, out)
                 });
-                self.respond(id, from, run, tag, Response::Epoch(answer), Vec::new());
+                self.respond(id, from, run, tag, Response::Epoch(result), Vec::new());
             }
             Request::Fetch(request) => {
-                let deadline = self.now + POLL;
+                let deadline = self.now + FETCH_MAX_WAIT;
                 let reported = self.members[&id]
                     .quorum
                     .as_ref()
@@ -650,16 +655,20 @@ impl Simulation {
                     reported,
                 });
                 self.serve_parked(id);
-                self.schedule(POLL, Event::Tick(id, self.members[&id].incarnation));
+                self.schedule(
+                    FETCH_MAX_WAIT,
+                    Event::Tick(id, self.members[&id].incarnation),
+                );
             }
             Request::FetchSnapshot(request) => {
                 let quorum = self.members[&id].quorum.as_ref().expect("it runs");
-                let here = self.members[&id].log.latest_snapshot() == Some(request.snapshot);
-                let refusal = (!here).then_some(QuorumError::NoSnapshot);
+                let has_snapshot =
+                    self.members[&id].log.latest_snapshot() == Some(request.snapshot);
+                let error = (!has_snapshot).then_some(QuorumError::NoSnapshot);
                 let chunk = SnapshotChunk {
                     epoch: quorum.epoch(),
                     leader: quorum.leader(),
-                    error: refusal,
+                    error,
                     size: SNAPSHOT_BYTES,
                     position: request.position,
                     len: CHUNK_BYTES.min(SNAPSHOT_BYTES - request.position),
@@ -677,7 +686,7 @@ impl Simulation {
             let Some(quorum) = member.quorum.take() else {
                 return;
             };
-            let answer = quorum.plan_fetch_response(&fetch.request, &member.log);
+            let result = quorum.plan_fetch_response(&fetch.request, &member.log);
             let high_watermark = quorum.high_watermark();
             let mut response = FetchResponse {
                 epoch: quorum.epoch(),
@@ -690,7 +699,7 @@ impl Simulation {
             };
             member.quorum = Some(quorum);
             let mut payload = Vec::new();
-            match answer {
+            match result {
                 FetchPlan::Read { until } => {
                     let from = index(fetch.request.log_end.offset);
                     let until = index(until).min(from + RECORDS_PER_FETCH);
@@ -699,9 +708,9 @@ impl Simulation {
                 }
                 FetchPlan::Diverging(end) => response.diverging = Some(end),
                 FetchPlan::Snapshot(snapshot) => response.snapshot = Some(snapshot),
-                FetchPlan::Rejected(refusal) => response.error = Some(refusal),
+                FetchPlan::Rejected(error) => response.error = Some(error),
             }
-            let waits = matches!(answer, FetchPlan::Read { .. })
+            let waits = matches!(result, FetchPlan::Read { .. })
                 && payload.is_empty()
                 && fetch.deadline > now
                 && fetch.reported == high_watermark;
@@ -736,12 +745,3 @@ impl Simulation {
 fn as_u64(number: usize) -> u64 {
     u64::try_from(number).expect("small")
 }
-// RENAME all what description
-// RENAME all won leaders
-// RENAME all of voter
-// RENAME all answer result
-// RENAME all why reason
-// RENAME all own leader_entries
-// RENAME all news new_entries
-// RENAME all refusal error
-// RENAME all here has_snapshot

@@ -55,10 +55,10 @@ impl AccessControl {
     ) -> impl Iterator<Item = &'a EntriesByPrincipal> + use<'a, 'n> {
         let patterns = self.by_type.get(&resource_type);
         patterns.into_iter().flat_map(move |patterns| {
-            let own = patterns.literal.get(name);
-            let every = patterns.literal.get(WILDCARD);
-            let every = every.filter(|_| name != WILDCARD);
-            own.into_iter().chain(every).chain(MatchingPrefixes {
+            let exact = patterns.literal.get(name);
+            let wildcard = patterns.literal.get(WILDCARD);
+            let wildcard = wildcard.filter(|_| name != WILDCARD);
+            exact.into_iter().chain(wildcard).chain(MatchingPrefixes {
                 patterns: &patterns.prefixed,
                 name,
             })
@@ -97,13 +97,13 @@ impl AccessControl {
         &self,
         record: &AccessControlEntryRecord,
     ) -> &[AccessControlEntry] {
-        let found = || {
+        let lookup = || {
             let name = record.resource_name.as_str();
             let entries =
                 self.entries_for_pattern(record.resource_type, record.pattern_type, name)?;
             entries.get(&principal(record)?)
         };
-        found().map_or(&[], |entries| entries)
+        lookup().map_or(&[], |entries| entries)
     }
 
     /// Adds an entry. Entries with an unknown pattern type or an invalid principal match nothing
@@ -121,13 +121,13 @@ impl AccessControl {
         };
         let name = record.resource_name.as_str();
         let mut entries = patterns.get(name).cloned().unwrap_or_default();
-        let known = entries.get(&principal).map_or(&[][..], |known| known);
+        let existing = entries.get(&principal).map_or(&[][..], |existing| existing);
         let added = AccessControlEntry {
             record: Arc::clone(record),
             hosts: HostPattern::parse(&record.host),
         };
         // Sort by ID, as snapshots do, so that the same entries always produce the same index.
-        let mut all: Vec<_> = known.iter().cloned().chain([added]).collect();
+        let mut all: Vec<_> = existing.iter().cloned().chain([added]).collect();
         all.sort_by_key(|entry| entry.record.id);
         entries.insert(principal, all.into());
         patterns.insert(name.into(), entries);
@@ -137,18 +137,18 @@ impl AccessControl {
         let Some(principal) = principal(record) else {
             return;
         };
-        let Some(of_type) = self.by_type.get_mut(&record.resource_type) else {
+        let Some(type_index) = self.by_type.get_mut(&record.resource_type) else {
             return;
         };
-        let Some(patterns) = of_type.get_mut(record.pattern_type) else {
+        let Some(patterns) = type_index.get_mut(record.pattern_type) else {
             return;
         };
         let name = record.resource_name.as_str();
         let Some(mut entries) = patterns.get(name).cloned() else {
             return;
         };
-        let known = entries.get(&principal).map_or(&[][..], |known| known);
-        let others = known.iter().filter(|entry| entry.record.id != record.id);
+        let existing = entries.get(&principal).map_or(&[][..], |existing| existing);
+        let others = existing.iter().filter(|entry| entry.record.id != record.id);
         let others: Arc<[_]> = others.cloned().collect();
         if others.is_empty() {
             entries.remove(&principal);
@@ -160,7 +160,7 @@ impl AccessControl {
         } else {
             patterns.insert(name.into(), entries);
         }
-        if of_type.literal.is_empty() && of_type.prefixed.is_empty() {
+        if type_index.literal.is_empty() && type_index.prefixed.is_empty() {
             self.by_type.remove(&record.resource_type);
         }
     }
@@ -206,12 +206,16 @@ impl<'a> Iterator for MatchingPrefixes<'a, '_> {
         while !self.name.is_empty() {
             let (pattern, entries) = self.patterns.floor_entry(self.name)?;
             let pairs = pattern.bytes().zip(self.name.bytes());
-            let same = pairs.take_while(|(one, other)| one == other).count();
-            let is_beginning = same == pattern.len();
+            let common_len = pairs.take_while(|(one, other)| one == other).count();
+            let is_prefix = common_len == pattern.len();
             // Any remaining match is shorter than the pattern just found.
-            let longest = if is_beginning { same - 1 } else { same };
+            let longest = if is_prefix {
+                common_len - 1
+            } else {
+                common_len
+            };
             self.name = &self.name[..self.name.floor_char_boundary(longest)];
-            if is_beginning {
+            if is_prefix {
                 return Some(entries);
             }
         }
@@ -291,10 +295,3 @@ mod tests {
         assert_eq!(access.patterns_for_type(2).count(), 0);
     }
 }
-// RENAME all own exact
-// RENAME all every wildcard
-// RENAME all known existing
-// RENAME all found lookup
-// RENAME all of_type type_index
-// RENAME all is_beginning is_prefix
-// RENAME all same common_len

@@ -50,14 +50,13 @@ impl HostPattern {
 
     /// Returns whether the pattern matches a client's host.
     #[must_use]
-    // RENAME local own pattern
     pub fn contains(&self, host: &str) -> bool {
         let address = || host.parse::<IpAddr>().ok().map(|it| it.to_canonical());
         match self {
             Self::All => true,
-            Self::Address(own) => address().as_ref() == Some(own),
+            Self::Address(pattern) => address().as_ref() == Some(pattern),
             Self::Range(range) => address().is_some_and(|address| range.contains(address)),
-            Self::Text(own) => **own == *host,
+            Self::Text(pattern) => **pattern == *host,
         }
     }
 }
@@ -65,22 +64,21 @@ impl HostPattern {
 impl AddressRange {
     /// Returns whether the range contains `address`. As in Kafka, no range contains 0.0.0.0.
     #[must_use]
-    // RENAME local own network
     pub fn contains(self, address: IpAddr) -> bool {
         match (self.address, address) {
-            (IpAddr::V4(own), IpAddr::V4(other)) => {
-                let differing = own.to_bits() ^ other.to_bits();
-                let kept = u32::MAX
+            (IpAddr::V4(network), IpAddr::V4(other)) => {
+                let differing = network.to_bits() ^ other.to_bits();
+                let mask = u32::MAX
                     .checked_shl(32 - u32::from(self.prefix_len))
                     .unwrap_or(0);
-                differing & kept == 0 && !other.is_unspecified()
+                differing & mask == 0 && !other.is_unspecified()
             }
-            (IpAddr::V6(own), IpAddr::V6(other)) => {
-                let differing = own.to_bits() ^ other.to_bits();
-                let kept = u128::MAX
+            (IpAddr::V6(network), IpAddr::V6(other)) => {
+                let differing = network.to_bits() ^ other.to_bits();
+                let mask = u128::MAX
                     .checked_shl(128 - u32::from(self.prefix_len))
                     .unwrap_or(0);
-                differing & kept == 0
+                differing & mask == 0
             }
             _ => false,
         }
@@ -94,12 +92,12 @@ impl std::str::FromStr for AddressRange {
         let (address, bits) = text
             .split_once('/')
             .ok_or(ParseRangeError::InvalidPrefixLength)?;
-        let (address, most) = match address.contains(':') {
+        let (address, max_bits) = match address.contains(':') {
             true => (parse_ipv6(address).map(IpAddr::V6), 128),
             false => (parse_ipv4(address).map(IpAddr::V4), 32),
         };
         let address = address.ok_or(ParseRangeError::InvalidAddress)?;
-        let bits = bits.parse().ok().filter(|bits| *bits <= most);
+        let bits = bits.parse().ok().filter(|bits| *bits <= max_bits);
         Ok(Self {
             address,
             prefix_len: bits.ok_or(ParseRangeError::InvalidPrefixLength)?,
@@ -172,5 +170,3 @@ mod tests {
         assert!(HostPattern::parse("client-1").contains("client-1"));
     }
 }
-// RENAME all kept mask
-// RENAME all most max_bits

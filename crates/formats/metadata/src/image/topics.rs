@@ -74,7 +74,7 @@ impl PartitionRegistration {
     /// Returns the log directory of `replica`, or `None` if that broker is not a replica.
     #[must_use]
     pub fn directory(&self, replica: BrokerId) -> Option<DirectoryId> {
-        let index = self.replicas.iter().position(|&known| known == replica)?;
+        let index = self.replicas.iter().position(|&id| id == replica)?;
         Some(
             self.directories
                 .get(index)
@@ -201,4 +201,3 @@ impl Topics {
             .insert(partition, registration))
     }
 }
-// RENAME all known id

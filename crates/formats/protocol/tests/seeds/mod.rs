@@ -16,7 +16,8 @@ pub(crate) struct Golden {
 /// Returns all golden messages in file order.
 pub(crate) fn golden() -> Vec<Golden> {
     let bytes_of = |hex: &str| {
-        let digit = |place: usize| u8::from_str_radix(&hex[place..place + 2], 16).expect("hex");
+        let digit =
+            |position: usize| u8::from_str_radix(&hex[position..position + 2], 16).expect("hex");
         (0..hex.len()).step_by(2).map(digit).collect()
     };
     let parse = |line: &'static str| {
@@ -80,34 +81,34 @@ const HOSTILE_LENGTHS: [&[u8]; 14] = [
 /// Applies one to four random mutations.
 pub(crate) fn mutate(random: &mut Random, bytes: &mut Vec<u8>) {
     for _ in 0..=random.below(4) {
-        let place = random.below(bytes.len() + 1);
+        let position = random.below(bytes.len() + 1);
         match random.below(8) {
-            0 if place < bytes.len() => bytes[place] ^= 1 << random.below(8),
-            1 if place < bytes.len() => bytes[place] = [0, 1, 0x7f, 0x80, 0xff][random.below(5)],
-            2 if place < bytes.len() => bytes[place] = random.next() as u8,
-            3 => bytes.truncate(place),
+            0 if position < bytes.len() => bytes[position] ^= 1 << random.below(8),
+            1 if position < bytes.len() => {
+                bytes[position] = [0, 1, 0x7f, 0x80, 0xff][random.below(5)]
+            }
+            2 if position < bytes.len() => bytes[position] = random.next() as u8,
+            3 => bytes.truncate(position),
             4 => {
-                let evil = HOSTILE_LENGTHS[random.below(HOSTILE_LENGTHS.len())];
-                let end = (place + evil.len()).min(bytes.len());
-                bytes.splice(place..end, evil.iter().copied());
+                let length_bytes = HOSTILE_LENGTHS[random.below(HOSTILE_LENGTHS.len())];
+                let end = (position + length_bytes.len()).min(bytes.len());
+                bytes.splice(position..end, length_bytes.iter().copied());
             }
             5 => {
-                let evil = HOSTILE_LENGTHS[random.below(HOSTILE_LENGTHS.len())];
-                bytes.splice(place..place, evil.iter().copied());
+                let length_bytes = HOSTILE_LENGTHS[random.below(HOSTILE_LENGTHS.len())];
+                bytes.splice(position..position, length_bytes.iter().copied());
             }
             6 => {
-                let end = (place + random.below(40)).min(bytes.len());
-                let copied: Vec<u8> = bytes[place..end].to_vec();
+                let end = (position + random.below(40)).min(bytes.len());
+                let copied: Vec<u8> = bytes[position..end].to_vec();
                 let target = random.below(bytes.len() + 1);
                 bytes.splice(target..target, copied);
             }
             _ => {
                 let filler = [0, 1, 2, 0xff][random.below(4)];
                 let count = random.below(200);
-                bytes.splice(place..place, std::iter::repeat_n(filler, count));
+                bytes.splice(position..position, std::iter::repeat_n(filler, count));
             }
         }
     }
 }
-// RENAME all place position
-// RENAME all evil length_bytes

@@ -23,7 +23,7 @@ pub(crate) enum AclCommand {
         #[arg(long)]
         principal: Option<String>,
         /// Show only ACLs that apply to this resource.
-        #[arg(long, value_parser = resource)]
+        #[arg(long, value_parser = parse_resource)]
         resource: Option<ResourceName>,
     },
     /// Add ACLs that allow or deny operations.
@@ -35,10 +35,10 @@ pub(crate) enum AclCommand {
         /// Principal, such as User:alice, or just a user name.
         principal: String,
         /// Operation, such as read or write.
-        #[arg(value_parser = operation)]
+        #[arg(value_parser = parse_operation)]
         operation: Operation,
         /// Resource, such as topic:orders.
-        #[arg(value_parser = resource)]
+        #[arg(value_parser = parse_resource)]
         resource: ResourceName,
         /// IP address of the client. If omitted, only rules for all hosts are considered.
         #[arg(long, value_name = "ADDRESS")]
@@ -52,7 +52,7 @@ pub(crate) struct AclArguments {
     pub(crate) principal: String,
     /// Comma-separated operations, such as read,write or all, followed by the resource. With
     /// --producer or --consumer, give only the topic.
-    #[arg(required = true, value_name = "OPERATIONS_AND_RESOURCE", value_parser = word)]
+    #[arg(required = true, value_name = "OPERATIONS_AND_RESOURCE", value_parser = parse_acl_word)]
     pub(crate) words: Vec<AclWord>,
     /// Use the operations that a producer needs: write, describe and create on the topic.
     #[arg(long)]
@@ -87,12 +87,11 @@ pub(crate) enum AclWord {
     Resource(ResourceName),
 }
 
-// RENAME word parse_acl_word
-fn word(text: &str) -> Result<AclWord, String> {
+fn parse_acl_word(text: &str) -> Result<AclWord, String> {
     if text.contains(':') || text.eq_ignore_ascii_case("cluster") {
-        return resource(text).map(AclWord::Resource);
+        return parse_resource(text).map(AclWord::Resource);
     }
-    let operations: Result<_, _> = text.split(',').map(operation).collect();
+    let operations: Result<_, _> = text.split(',').map(parse_operation).collect();
     operations
         .map(AclWord::Operations)
         .map_err(|expected| format!("{expected}; or a resource such as topic:orders"))
@@ -105,8 +104,7 @@ pub(crate) struct ResourceName {
     pub(crate) name: String,
 }
 
-// RENAME operation parse_operation
-fn operation(text: &str) -> Result<Operation, String> {
+fn parse_operation(text: &str) -> Result<Operation, String> {
     Operation::from_name(text).ok_or_else(|| {
         let names = Operation::ALL
             .iter()
@@ -116,8 +114,7 @@ fn operation(text: &str) -> Result<Operation, String> {
     })
 }
 
-// RENAME resource parse_resource
-fn resource(text: &str) -> Result<ResourceName, String> {
+fn parse_resource(text: &str) -> Result<ResourceName, String> {
     if text.eq_ignore_ascii_case("cluster") {
         return Ok(ResourceName {
             resource_type: ResourceType::Cluster,
@@ -125,7 +122,7 @@ fn resource(text: &str) -> Result<ResourceName, String> {
         });
     }
     let parts = text.split_once(':').filter(|(_, name)| !name.is_empty());
-    let found = parts.and_then(|(kind, name)| {
+    let parsed = parts.and_then(|(kind, name)| {
         let resource_type = ResourceType::from_name(kind)?;
         let name = name.to_owned();
         Some(ResourceName {
@@ -133,11 +130,10 @@ fn resource(text: &str) -> Result<ResourceName, String> {
             name,
         })
     });
-    found.ok_or_else(|| "expected cluster, or KIND:NAME such as topic:orders".to_owned())
+    parsed.ok_or_else(|| "expected cluster, or KIND:NAME such as topic:orders".to_owned())
 }
 
 /// Converts one of Kafka's constant names to its command-line form, such as `transactional-id`.
 pub(crate) fn to_kebab_case(name: &str) -> String {
     name.to_lowercase().replace('_', "-")
 }
-// RENAME all found parsed

@@ -25,19 +25,19 @@ pub(crate) enum QuotaCommand {
     /// Set quotas for an entity. Its other quotas are unchanged.
     Set {
         /// Entity, such as user:alice, client-id:app or ip:10.1.0.7.
-        #[arg(value_parser = entity)]
+        #[arg(value_parser = parse_entity)]
         entity: EntityName,
         /// Quotas to set, such as producer_byte_rate=1048576.
-        #[arg(required = true, value_name = "QUOTA=VALUE", value_parser = quota_value)]
+        #[arg(required = true, value_name = "QUOTA=VALUE", value_parser = parse_quota_value)]
         values: Vec<(QuotaType, f64)>,
     },
     /// Remove quotas from an entity.
     Remove {
         /// Entity, such as user:alice, client-id:app or ip:10.1.0.7.
-        #[arg(value_parser = entity)]
+        #[arg(value_parser = parse_entity)]
         entity: EntityName,
         /// Quotas to remove, such as producer_byte_rate.
-        #[arg(required = true, value_name = "QUOTA", value_parser = quota)]
+        #[arg(required = true, value_name = "QUOTA", value_parser = parse_quota_type)]
         quotas: Vec<QuotaType>,
     },
 }
@@ -46,8 +46,7 @@ pub(crate) enum QuotaCommand {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct EntityName(pub(crate) Vec<EntityPart>);
 
-// RENAME entity parse_entity
-fn entity(text: &str) -> Result<EntityName, String> {
+fn parse_entity(text: &str) -> Result<EntityName, String> {
     // A name may contain commas.
     let both = text.find(",client-id:").or_else(|| text.find(",user:"));
     let parts = match both.and_then(|at| text.split_at_checked(at)) {
@@ -69,23 +68,21 @@ fn entity(text: &str) -> Result<EntityName, String> {
     })
 }
 
-// RENAME quota parse_quota_type
-fn quota(text: &str) -> Result<QuotaType, String> {
+fn parse_quota_type(text: &str) -> Result<QuotaType, String> {
     QuotaType::from_key(text).ok_or_else(|| {
-        let known = QuotaType::ALL.map(QuotaType::key);
-        format!("expected one of {}", known.join(", "))
+        let keys = QuotaType::ALL.map(QuotaType::key);
+        format!("expected one of {}", keys.join(", "))
     })
 }
 
-// RENAME quota_value parse_quota_value
-fn quota_value(text: &str) -> Result<(QuotaType, f64), String> {
+fn parse_quota_value(text: &str) -> Result<(QuotaType, f64), String> {
     let (name, value) = text
         .split_once('=')
         .ok_or("expected QUOTA=VALUE, such as producer_byte_rate=1048576")?;
     let value = value
         .parse()
         .map_err(|_| format!("{value} is not a number"))?;
-    Ok((quota(name)?, value))
+    Ok((parse_quota_type(name)?, value))
 }
 
 #[cfg(test)]
@@ -94,7 +91,7 @@ mod tests {
 
     #[test]
     fn entity_parses_with_one_part_or_user_and_client_id() {
-        let read = |text| entity(text).map(|EntityName(parts)| parts);
+        let read = |text| parse_entity(text).map(|EntityName(parts)| parts);
         let part = |kind: &str, name: Option<&str>| EntityPart {
             entity_type: kind.to_owned(),
             name: name.map(str::to_owned),
@@ -106,10 +103,8 @@ mod tests {
         let both = vec![part(USER, None), part(CLIENT_ID, Some("app"))];
         assert_eq!(read("user:*,client-id:app"), Ok(both));
         assert_eq!(read("ip:::1"), Ok(vec![part(IP, Some("::1"))]));
-        for wrong in ["alice", "user:", "group:a", "user:a,client-id:"] {
-            assert!(read(wrong).is_err(), "{wrong}");
+        for invalid in ["alice", "user:", "group:a", "user:a,client-id:"] {
+            assert!(read(invalid).is_err(), "{invalid}");
         }
     }
 }
-// RENAME all known keys
-// RENAME all wrong invalid

@@ -11,8 +11,7 @@ use super::Arguments;
 
 const PATH: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/commands.md");
 
-// RENAME page render_page
-fn page() -> String {
+fn render_page() -> String {
     let mut root = Arguments::command().disable_help_subcommand(true);
     root.build();
     let links = subcommands(&root).map(|command| format!("[{0}](#{0})", command.get_name()));
@@ -25,7 +24,7 @@ fn page() -> String {
         notes(&root).unwrap_or_default(),
         "## Global options".to_owned(),
     ];
-    blocks.extend(table(root.get_arguments()));
+    blocks.extend(render_table(root.get_arguments()));
     for command in subcommands(&root) {
         add_section(&mut blocks, command, "##");
     }
@@ -50,7 +49,7 @@ fn add_section(blocks: &mut Vec<String>, command: &Command, heading: &str) {
         blocks.push(format!("```text\n{}\n```", text.join("\n\n")));
     }
     let arguments = command.get_arguments();
-    blocks.extend(table(arguments.filter(|it| !it.is_global_set())));
+    blocks.extend(render_table(arguments.filter(|it| !it.is_global_set())));
     for subcommand in subcommands(command) {
         add_section(blocks, subcommand, "###");
     }
@@ -63,19 +62,17 @@ fn notes(command: &Command) -> Option<String> {
     (!notes.is_empty()).then(|| notes.to_owned())
 }
 
-// RENAME table render_table
-fn table<'a>(arguments: impl Iterator<Item = &'a Arg>) -> Option<String> {
+fn render_table<'a>(arguments: impl Iterator<Item = &'a Arg>) -> Option<String> {
     let rows: Vec<String> = arguments
         .filter(|argument| !argument.is_hide_set())
         .filter(|argument| !matches!(argument.get_action(), ArgAction::Help | ArgAction::Version))
-        .map(row)
+        .map(render_row)
         .collect();
     let header = "| argument | description |\n|---|---|";
     (!rows.is_empty()).then(|| format!("{header}\n{}", rows.join("\n")))
 }
 
-// RENAME row render_row
-fn row(argument: &Arg) -> String {
+fn render_row(argument: &Arg) -> String {
     let short = argument.get_short().map(|short| format!("-{short}, "));
     let help = argument.get_help().expect("every argument has help");
     let mut description = format!("{help}.");
@@ -101,7 +98,7 @@ fn value(value: &PossibleValue) -> String {
 
 #[test]
 fn command_reference_is_up_to_date() {
-    let page = page();
+    let page = render_page();
     if std::env::var_os("UPDATE_GOLDEN").is_some_and(|value| !value.is_empty()) {
         fs::write(PATH, &page).unwrap();
     }

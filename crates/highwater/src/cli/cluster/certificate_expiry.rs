@@ -6,8 +6,7 @@ use client::BrokerReports;
 
 /// A certificate is reported if it expires in fewer than this many days.
 const WARNING_DAYS: u64 = 30;
-// RENAME DAY SECONDS_PER_DAY
-const DAY: u64 = 24 * 60 * 60;
+const SECONDS_PER_DAY: u64 = 24 * 60 * 60;
 
 /// Returns a finding for each responding broker whose certificate expires soon.
 pub(super) fn findings(reports: &BrokerReports) -> Vec<String> {
@@ -20,7 +19,7 @@ pub(super) fn findings(reports: &BrokerReports) -> Vec<String> {
 }
 
 fn expiry_finding(broker: i32, expiry: u64, now: u64) -> Option<String> {
-    let days = expiry.saturating_sub(now) / DAY;
+    let days = expiry.saturating_sub(now) / SECONDS_PER_DAY;
     (days < WARNING_DAYS).then(|| {
         format!(
             "expiring: the certificate of broker {broker} is valid for {days} more days; replace \
@@ -35,9 +34,12 @@ mod tests {
 
     #[test]
     fn certificate_is_reported_in_its_last_30_days() {
-        let now = 1_000 * DAY;
-        assert_eq!(expiry_finding(2, now + WARNING_DAYS * DAY, now), None);
-        let finding = expiry_finding(2, now + 12 * DAY + 5, now).expect("soon");
+        let now = 1_000 * SECONDS_PER_DAY;
+        assert_eq!(
+            expiry_finding(2, now + WARNING_DAYS * SECONDS_PER_DAY, now),
+            None
+        );
+        let finding = expiry_finding(2, now + 12 * SECONDS_PER_DAY + 5, now).expect("soon");
         assert!(
             finding.contains("broker 2 is valid for 12 more days"),
             "{finding}"

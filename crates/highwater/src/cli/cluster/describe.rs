@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 
 use super::merge_json;
 use super::quorum::QuorumStatus;
-use super::status::{Status, Verdict};
+use super::status::{ClusterStatus, Verdict};
 use super::tally::degraded_states;
 use super::zookeeper::ZookeeperInfo;
 use crate::cli::output::{self, Output};
@@ -15,40 +15,39 @@ const BROKER_COLUMNS: [&str; 6] = ["broker", "address", "rack", "state", "leads"
 
 /// Prints the cluster description. Unlike `cluster health`, it succeeds even if it finds problems.
 pub(super) fn run(cluster: &mut Cluster, output: &Output) -> Result<(), Failure> {
-    let status = Status::collect(cluster)?;
-    let ensemble = ZookeeperInfo::of(&status.members, cluster);
-    let (id, ensemble) = (cluster.cluster_id(), ensemble.as_ref());
+    let status = ClusterStatus::collect(cluster)?;
+    let zookeeper = ZookeeperInfo::query(&status.members, cluster);
+    let (id, zookeeper) = (cluster.cluster_id(), zookeeper.as_ref());
     match output.is_json() {
-        true => output.object(&as_json(id, &status, ensemble)),
-        false => output::text(&as_text(id, &status, ensemble)),
+        true => output.print_json(&as_json(id, &status, zookeeper)),
+        false => output::print_text(&as_text(id, &status, zookeeper)),
     }
 }
 
-// RENAME store describe_metadata_store
-fn store(status: &Status, ensemble: Option<&ZookeeperInfo>) -> String {
-    match (ensemble, &status.quorum) {
-        (Some(ensemble), _) => ensemble.to_string(),
+fn describe_metadata_store(status: &ClusterStatus, zookeeper: Option<&ZookeeperInfo>) -> String {
+    match (zookeeper, &status.quorum) {
+        (Some(zookeeper), _) => zookeeper.to_string(),
         (None, QuorumStatus::Active(_)) => "the controllers' own quorum".to_owned(),
         (None, _) => "an unknown store".to_owned(),
     }
 }
 
-fn as_json(cluster_id: &str, status: &Status, ensemble: Option<&ZookeeperInfo>) -> Value {
+fn as_json(cluster_id: &str, status: &ClusterStatus, zookeeper: Option<&ZookeeperInfo>) -> Value {
     let mut value = json!({
         "cluster_id": cluster_id,
         "controller": status.quorum.controller(),
         "controller_failures_tolerated": status.quorum.failures_tolerated(),
-        "store": store(status, ensemble),
-        "ensemble": ensemble.map(ZookeeperInfo::as_json),
-        "brokers": output::objects(&BROKER_COLUMNS, broker_rows(status)),
+        "store": describe_metadata_store(status, zookeeper),
+        "ensemble": zookeeper.map(ZookeeperInfo::as_json),
+        "brokers": output::rows_to_objects(&BROKER_COLUMNS, broker_rows(status)),
         "quorum": status.quorum.description().map(quorum_as_json),
         "findings": status.findings().lines(),
     });
-    merge_json(&mut value, status.tally.as_json());
+    merge_json(&mut value, status.partition_counts.as_json());
     value
 }
 
-fn as_text(cluster_id: &str, status: &Status, ensemble: Option<&ZookeeperInfo>) -> String {
+fn as_text(cluster_id: &str, status: &ClusterStatus, zookeeper: Option<&ZookeeperInfo>) -> String {
     let controller = match status.quorum.controller() {
         None => "the active controller is unknown".to_owned(),
         Some(..0) => "there is no active controller".to_owned(),
@@ -56,22 +55,22 @@ fn as_text(cluster_id: &str, status: &Status, ensemble: Option<&ZookeeperInfo>) 
     };
     let mut text = format!(
         "cluster {cluster_id}: {}, {}\nmetadata is stored in {}; {controller}\n",
-        humanize::count(status.tally.topics, "topic"),
-        humanize::count(status.tally.partitions, "partition"),
-        store(status, ensemble),
+        humanize::count(status.partition_counts.topics, "topic"),
+        humanize::count(status.partition_counts.partitions, "partition"),
+        describe_metadata_store(status, zookeeper),
     );
-    let (troubles, findings) = (degraded_states(status.tally), status.findings());
-    if !troubles.is_empty() {
-        text.push_str(&format!("{}\n", troubles.join(", ")));
+    let (degraded, findings) = (degraded_states(status.partition_counts), status.findings());
+    if !degraded.is_empty() {
+        text.push_str(&format!("{}\n", degraded.join(", ")));
     } else if findings.verdict() == Verdict::Healthy {
         text.push_str("all partitions are healthy\n");
     }
     text.push_str(&findings.as_text());
     text.push('\n');
-    text.push_str(&output::table(&BROKER_COLUMNS, &broker_rows(status)));
+    text.push_str(&output::format_table(&BROKER_COLUMNS, &broker_rows(status)));
     if let Some(quorum) = status.quorum.description() {
         text.push('\n');
-        text.push_str(&match ensemble {
+        text.push_str(&match zookeeper {
             Some(_) => sessions_as_text(quorum),
             None => quorum_as_text(quorum),
         });
@@ -80,7 +79,7 @@ fn as_text(cluster_id: &str, status: &Status, ensemble: Option<&ZookeeperInfo>) 
     text
 }
 
-fn broker_rows(status: &Status) -> Vec<Vec<Value>> {
+fn broker_rows(status: &ClusterStatus) -> Vec<Vec<Value>> {
     let row = |member| broker_row(member, &status.topics);
     status.members.iter().map(row).collect()
 }
@@ -88,15 +87,15 @@ fn broker_rows(status: &Status) -> Vec<Vec<Value>> {
 fn broker_row(member: &RegisteredBroker, topics: &[TopicState]) -> Vec<Value> {
     let broker = &member.broker;
     let partitions = || topics.iter().flat_map(|topic| &topic.partitions);
-    let leads = partitions().filter(|it| it.leader == broker.id).count();
-    let keeps = partitions().filter(|it| it.replicas.contains(&broker.id));
+    let leader_count = partitions().filter(|it| it.leader == broker.id).count();
+    let hosted = partitions().filter(|it| it.replicas.contains(&broker.id));
     vec![
         broker.id.into(),
         format!("{}:{}", broker.host, broker.port).into(),
         broker.rack.clone().map_or(Value::Null, Value::from),
         if member.fenced { "fenced" } else { "live" }.into(),
-        leads.into(),
-        keeps.count().into(),
+        leader_count.into(),
+        hosted.count().into(),
     ]
 }
 
@@ -108,19 +107,19 @@ fn quorum_rows(quorum: &Quorum) -> Vec<Vec<Value>> {
     // A leader with a stalled disk can report a log end offset below the high watermark.
     let end = leader.map(|leader| leader.log_end_offset.max(quorum.high_watermark));
     let row = |replica: &QuorumReplica, role: &str| {
-        let known = replica.log_end_offset >= 0;
+        let is_known = replica.log_end_offset >= 0;
         let lag = end.map(|end| end - replica.log_end_offset);
         let address = quorum.addresses.get(&replica.id);
         let caught_up = match (replica.id == quorum.leader, replica.last_caught_up) {
             (true, _) | (false, ..=-1) => Value::Null,
-            (false, moment) => humanize::timestamp(moment).into(),
+            (false, time) => humanize::timestamp(time).into(),
         };
         vec![
             replica.id.into(),
             role.into(),
             address.cloned().map_or(Value::Null, Value::from),
-            known.then_some(replica.log_end_offset).into(),
-            lag.filter(|_| known).into(),
+            is_known.then_some(replica.log_end_offset).into(),
+            lag.filter(|_| is_known).into(),
             caught_up,
         ]
     };
@@ -138,7 +137,7 @@ fn quorum_as_text(quorum: &Quorum) -> String {
         "metadata log: epoch {}, committed up to {}\n{}",
         quorum.epoch,
         quorum.high_watermark,
-        output::table(&QUORUM_COLUMNS, &quorum_rows(quorum))
+        output::format_table(&QUORUM_COLUMNS, &quorum_rows(quorum))
     )
 }
 
@@ -149,7 +148,7 @@ fn sessions_as_text(quorum: &Quorum) -> String {
         "controller epoch {}, metadata up to {}; nodes with a session:\n{}",
         quorum.epoch,
         quorum.high_watermark,
-        output::table(&QUORUM_COLUMNS, &quorum_rows(quorum))
+        output::format_table(&QUORUM_COLUMNS, &quorum_rows(quorum))
     )
 }
 
@@ -158,7 +157,7 @@ fn quorum_as_json(quorum: &Quorum) -> Value {
         "leader": quorum.leader,
         "epoch": quorum.epoch,
         "high_watermark": quorum.high_watermark,
-        "replicas": output::objects(&QUORUM_COLUMNS, quorum_rows(quorum)),
+        "replicas": output::rows_to_objects(&QUORUM_COLUMNS, quorum_rows(quorum)),
     })
 }
 
@@ -198,9 +197,3 @@ mod tests {
         );
     }
 }
-// RENAME all ensemble zookeeper
-// RENAME all troubles degraded
-// RENAME all keeps hosted
-// RENAME all leads leader_count
-// RENAME all known is_known
-// RENAME all moment time

@@ -17,11 +17,11 @@ pub(crate) fn run(
     output: &Output,
 ) -> Result<(), Failure> {
     let topics = cluster.describe_topics(None)?;
-    let named = match command.all {
+    let selected = match command.all {
         true => topics.iter().flat_map(partition_names::all).collect(),
         false => partition_names::partitions(&command.partitions, &topics)?,
     };
-    let needed: BTreeSet<PartitionName> = named
+    let needed: BTreeSet<PartitionName> = selected
         .into_iter()
         .filter(|name| {
             find_partition(name, &topics).is_some_and(|state| needs_election(command.kind, state))
@@ -47,14 +47,14 @@ pub(crate) fn run(
     if election == Election::Unclean && !command.accept_loss {
         match command.loss_max {
             None => return Err(loss_not_accepted(&needed)),
-            Some(most) => check_loss(&needed, most, cluster)?,
+            Some(loss_max) => check_loss(&needed, loss_max, cluster)?,
         }
     }
     let results = cluster.elect_leaders(election, Some(&needed))?;
     let names: BTreeSet<&str> = results.keys().map(|name| name.topic.as_str()).collect();
     let names: Vec<String> = names.into_iter().map(str::to_owned).collect();
     let after = cluster.describe_topics(Some(&names))?;
-    report(&results, &after, output)
+    print_results(&results, &after, output)
 }
 
 /// Looks up a partition in the topic descriptions.
@@ -140,7 +140,7 @@ fn dry_run(
             predicted_leader(kind, state).map_or(Value::Null, Value::from),
         ])
     });
-    output.listing(&columns, rows.collect())
+    output.print_rows(&columns, rows.collect())
 }
 
 /// Predicts the leader that an election would choose, based on the metadata.
@@ -161,8 +161,7 @@ fn predicted_leader(kind: ElectionKind, state: &PartitionState) -> Option<i32> {
     }
 }
 
-// RENAME report print_results
-fn report(
+fn print_results(
     results: &PartitionResults,
     after: &[TopicState],
     output: &Output,
@@ -192,10 +191,12 @@ fn report(
     let done = rows.len() - failures.len();
     let columns = ["topic", "partition", "leader", "outcome"];
     match output.is_json() {
-        true => output.object(&json!({"elections": output::objects(&columns, rows)}))?,
-        false => output::text(&output::table(&columns, &rows))?,
+        true => {
+            output.print_json(&json!({"elections": output::rows_to_objects(&columns, rows)}))?
+        }
+        false => output::print_text(&output::format_table(&columns, &rows))?,
     }
-    Failure::partial(done, failures)
+    Failure::combine(done, failures)
 }
 
 #[cfg(test)]
@@ -253,5 +254,3 @@ mod tests {
         assert!(failure.remedy().contains("highwater explain orders-3"));
     }
 }
-// RENAME all named selected
-// RENAME all most loss_max

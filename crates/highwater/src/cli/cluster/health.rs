@@ -4,12 +4,12 @@ use client::Cluster;
 use serde_json::json;
 
 use super::merge_json;
-use super::status::{Status, Verdict};
+use super::status::{ClusterStatus, Verdict};
 use crate::cli::output::{self, Output};
 use crate::cli::{Failure, failure};
 
 pub(super) fn run(cluster: &mut Cluster, output: &Output) -> Result<(), Failure> {
-    let status = Status::collect(cluster)?;
+    let status = ClusterStatus::collect(cluster)?;
     let findings = status.findings();
     let verdict = findings.verdict();
     let state = match verdict {
@@ -17,9 +17,9 @@ pub(super) fn run(cluster: &mut Cluster, output: &Output) -> Result<(), Failure>
         Verdict::Unhealthy => "unhealthy",
         Verdict::Unknown | Verdict::Denied => "unknown",
     };
-    let survives = status.failure_tolerance();
+    let tolerance = status.failure_tolerance();
     if output.is_json() {
-        let survives = survives.map(
+        let tolerance = tolerance.map(
             |it| json!({"writes": it.writes, "reads": it.reads, "acknowledged": it.acknowledged}),
         );
         let mut value = json!({
@@ -27,11 +27,11 @@ pub(super) fn run(cluster: &mut Cluster, output: &Output) -> Result<(), Failure>
             "state": state,
             "findings": findings.lines(),
             "not_checked": findings.not_checked,
-            "survives": survives,
+            "survives": tolerance,
             "controller_failures_tolerated": status.quorum.failures_tolerated(),
         });
-        merge_json(&mut value, status.tally.as_json());
-        output.object(&value)?;
+        merge_json(&mut value, status.partition_counts.as_json());
+        output.print_json(&value)?;
     } else {
         let id = cluster.cluster_id();
         let mut text = match verdict {
@@ -41,11 +41,11 @@ pub(super) fn run(cluster: &mut Cluster, output: &Output) -> Result<(), Failure>
             }
         };
         text.push_str(&findings.as_text());
-        if let Some(survives) = survives {
-            text.push_str(&format!("{}\n", survives.summary()));
+        if let Some(tolerance) = tolerance {
+            text.push_str(&format!("{}\n", tolerance.summary()));
         }
         text.push_str(&status.quorum.tolerance_as_text());
-        output::text(&text)?;
+        output::print_text(&text)?;
     }
     match verdict {
         Verdict::Healthy => Ok(()),
@@ -53,4 +53,3 @@ pub(super) fn run(cluster: &mut Cluster, output: &Output) -> Result<(), Failure>
         Verdict::Denied => Err(Failure::silent(failure::REJECTED)),
     }
 }
-// RENAME all survives tolerance

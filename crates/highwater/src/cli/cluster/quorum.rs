@@ -29,8 +29,7 @@ pub(super) fn is_controller_unreachable(error: &ClientError) -> bool {
 impl QuorumStatus {
     /// Combines the brokers' reports. `metadata_controller` is the controller ID from a Metadata
     /// response, which is an arbitrary broker in KRaft mode.
-    // RENAME of from_reports
-    pub(super) fn of(reports: &BrokerReports, metadata_controller: i32) -> Self {
+    pub(super) fn from_reports(reports: &BrokerReports, metadata_controller: i32) -> Self {
         let results = || reports.values().flatten().map(|report| &report.quorum);
         // A deposed leader may not know of its successor yet.
         if let Some(quorum) = results().flatten().max_by_key(|quorum| quorum.epoch) {

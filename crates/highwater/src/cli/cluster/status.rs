@@ -19,11 +19,9 @@ use crate::cli::{Failure, humanize};
 const REPLICAS_LISTED_MAX: usize = 3;
 
 /// The metadata of a cluster, and the reports of its unfenced brokers.
-// RENAME Status ClusterStatus
-pub(super) struct Status {
+pub(super) struct ClusterStatus {
     pub(super) topics: Vec<TopicState>,
-    // RENAME tally partition_counts
-    pub(super) tally: PartitionCounts,
+    pub(super) partition_counts: PartitionCounts,
     pub(super) members: Vec<RegisteredBroker>,
     pub(super) quorum: QuorumStatus,
     reports: BrokerReports,
@@ -95,21 +93,21 @@ impl Findings {
     }
 }
 
-impl Status {
+impl ClusterStatus {
     pub(super) fn collect(cluster: &mut Cluster) -> Result<Self, Failure> {
         let topics = cluster.describe_topics(None)?;
         let names: Vec<&str> = topics.iter().map(|topic| topic.name.as_str()).collect();
-        let (minima, min_in_sync_error) = match cluster.min_in_sync(&names) {
+        let (min_isr_by_topic, min_in_sync_error) = match cluster.min_in_sync(&names) {
             Err(error) if error.is_denied() => (BTreeMap::new(), Some(error)),
-            minima => (minima?, None),
+            min_isr_by_topic => (min_isr_by_topic?, None),
         };
         let mut members = cluster.registered_brokers()?;
         let unfenced = members.iter().filter(|member| !member.fenced);
         let reports = cluster.inspect(unfenced.map(|member| &member.broker), &names);
         mark_fenced(&mut members, &reports);
         Ok(Self {
-            tally: PartitionCounts::of(&topics, &minima),
-            quorum: QuorumStatus::of(&reports, cluster.controller_id()),
+            partition_counts: PartitionCounts::from_topics(&topics, &min_isr_by_topic),
+            quorum: QuorumStatus::from_reports(&reports, cluster.controller_id()),
             topics,
             members,
             reports,
@@ -120,7 +118,7 @@ impl Status {
     /// The broker failures that all partitions tolerate, if that is known.
     pub(super) fn failure_tolerance(&self) -> Option<FailureTolerance> {
         let is_known = self.min_in_sync_error.is_none();
-        self.tally.failure_tolerance.filter(|_| is_known)
+        self.partition_counts.failure_tolerance.filter(|_| is_known)
     }
 
     pub(super) fn findings(&self) -> Findings {
@@ -144,7 +142,7 @@ impl Status {
                 format_nodes("broker", &fenced)
             ));
         }
-        let tally = self.tally;
+        let tally = self.partition_counts;
         for (count, state, option) in [
             (tally.offline, "without a leader", "unavailable"),
             (tally.under_min_in_sync, "under min ISR", "under-min-isr"),
@@ -308,4 +306,3 @@ fn replica_findings(broker: i32, problems: &[ReplicaProblem]) -> Vec<String> {
     }
     findings
 }
-// RENAME all minima min_isr_by_topic

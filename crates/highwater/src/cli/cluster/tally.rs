@@ -20,12 +20,14 @@ pub(super) struct PartitionCounts {
 }
 
 impl PartitionCounts {
-    // RENAME of from_topics
-    pub(super) fn of(topics: &[TopicState], minima: &BTreeMap<String, usize>) -> Self {
+    pub(super) fn from_topics(
+        topics: &[TopicState],
+        min_isr_by_topic: &BTreeMap<String, usize>,
+    ) -> Self {
         let all: Vec<PartitionHealth<'_>> = topics
             .iter()
             .flat_map(|topic| {
-                let min_in_sync = minima.get(&topic.name).copied().unwrap_or(1);
+                let min_in_sync = min_isr_by_topic.get(&topic.name).copied().unwrap_or(1);
                 let health = move |partition| PartitionHealth {
                     partition,
                     min_in_sync,
@@ -33,8 +35,9 @@ impl PartitionCounts {
                 topic.partitions.iter().map(health)
             })
             .collect();
-        let count =
-            |is: &dyn Fn(PartitionHealth<'_>) -> bool| all.iter().filter(|it| is(**it)).count();
+        let count = |predicate: &dyn Fn(PartitionHealth<'_>) -> bool| {
+            all.iter().filter(|it| predicate(**it)).count()
+        };
         Self {
             topics: topics.len(),
             partitions: all.len(),
@@ -63,17 +66,17 @@ impl PartitionCounts {
 }
 
 /// Returns a phrase for each degraded state that has partitions.
-pub(super) fn degraded_states(tally: PartitionCounts) -> Vec<String> {
+pub(super) fn degraded_states(partition_counts: PartitionCounts) -> Vec<String> {
     let counts = [
-        (tally.offline, "without a leader"),
-        (tally.under_min_in_sync, "under min ISR"),
-        (tally.at_min_in_sync, "at min ISR"),
-        (tally.under_replicated, "under-replicated"),
+        (partition_counts.offline, "without a leader"),
+        (partition_counts.under_min_in_sync, "under min ISR"),
+        (partition_counts.at_min_in_sync, "at min ISR"),
+        (partition_counts.under_replicated, "under-replicated"),
     ];
     counts
         .iter()
         .filter(|(count, _)| *count > 0)
-        .map(|(count, what)| format!("{} {what}", humanize::count(*count, "partition")))
+        .map(|(count, state)| format!("{} {state}", humanize::count(*count, "partition")))
         .collect()
 }
 
@@ -84,20 +87,31 @@ mod tests {
 
     #[test]
     fn partitions_are_counted_by_state() {
-        let minima = BTreeMap::from([("a".to_owned(), 2), ("b".to_owned(), 2)]);
-        let tally = PartitionCounts::of(&topics(), &minima);
-        assert_eq!((tally.topics, tally.partitions), (2, 3));
-        assert_eq!((tally.offline, tally.under_replicated), (1, 2));
-        assert_eq!((tally.under_min_in_sync, tally.at_min_in_sync), (1, 1));
+        let min_isr_by_topic = BTreeMap::from([("a".to_owned(), 2), ("b".to_owned(), 2)]);
+        let partition_counts = PartitionCounts::from_topics(&topics(), &min_isr_by_topic);
         assert_eq!(
-            degraded_states(tally).join(", "),
+            (partition_counts.topics, partition_counts.partitions),
+            (2, 3)
+        );
+        assert_eq!(
+            (partition_counts.offline, partition_counts.under_replicated),
+            (1, 2)
+        );
+        assert_eq!(
+            (
+                partition_counts.under_min_in_sync,
+                partition_counts.at_min_in_sync
+            ),
+            (1, 1)
+        );
+        assert_eq!(
+            degraded_states(partition_counts).join(", "),
             "1 partition without a leader, 1 partition under min ISR, 1 partition at min ISR, 2 \
              partitions under-replicated"
         );
-        assert_eq!(degraded_states(PartitionCounts::of(&[], &minima)), [""; 0]);
+        assert_eq!(
+            degraded_states(PartitionCounts::from_topics(&[], &min_isr_by_topic)),
+            [""; 0]
+        );
     }
 }
-// RENAME all minima min_isr_by_topic
-// RENAME all what state
-// RENAME all is predicate
-// RENAME all tally partition_counts

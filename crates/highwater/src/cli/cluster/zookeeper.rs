@@ -26,8 +26,7 @@ pub(super) struct ZookeeperInfo {
 
 impl ZookeeperInfo {
     /// Reads the ZooKeeper settings of a live broker. Returns `None` in KRaft mode.
-    // RENAME of query
-    pub(super) fn of(members: &[RegisteredBroker], cluster: &mut Cluster) -> Option<Self> {
+    pub(super) fn query(members: &[RegisteredBroker], cluster: &mut Cluster) -> Option<Self> {
         let live = members.iter().find(|member| !member.fenced);
         let configs = live.and_then(|member| {
             let resource = Resource::Broker(member.broker.id);
@@ -39,50 +38,49 @@ impl ZookeeperInfo {
             let value = entry.and_then(|entry| entry.value.clone());
             value.filter(|value| !value.is_empty())
         };
-        let (connect, asked) = (value(CONNECT)?, value(SESSION_TIMEOUT).unwrap_or_default());
+        let (connect, requested) = (value(CONNECT)?, value(SESSION_TIMEOUT).unwrap_or_default());
         Some(Self {
-            negotiated_timeout: negotiate_timeout(&connect, &asked),
+            negotiated_timeout: negotiate_timeout(&connect, &requested),
             connect,
-            requested_timeout: asked,
+            requested_timeout: requested,
         })
     }
 
     pub(super) fn as_json(&self) -> Value {
-        let given = self.negotiated_timeout.map(|given| given.as_millis());
+        let negotiated = self
+            .negotiated_timeout
+            .map(|negotiated| negotiated.as_millis());
         json!({
             "connect": self.connect,
             "session_timeout_ms_asked": self.requested_timeout.parse::<i64>().ok(),
-            "session_timeout_ms": given.and_then(|given| i64::try_from(given).ok()),
+            "session_timeout_ms": negotiated.and_then(|negotiated| i64::try_from(negotiated).ok()),
         })
     }
 }
 
 /// Opens a session to find out which timeout ZooKeeper grants.
-fn negotiate_timeout(connect: &str, asked: &str) -> Option<Duration> {
-    let lines = format!("broker.id=0\n{CONNECT}={connect}\n{SESSION_TIMEOUT}={asked}\n");
+fn negotiate_timeout(connect: &str, requested: &str) -> Option<Duration> {
+    let lines = format!("broker.id=0\n{CONNECT}={connect}\n{SESSION_TIMEOUT}={requested}\n");
     let properties = Properties::parse(&lines).ok()?;
     let (config, _) = BrokerConfig::from_properties(&properties, "localhost").ok()?;
-    let ensemble =
+    let client =
         zookeeper_client::ZookeeperClient::connect(config.zookeeper.as_ref()?, CONNECT_TIMEOUT)
             .ok()?;
-    let given = ensemble.session_timeout();
-    ensemble.close();
-    Some(given)
+    let negotiated = client.session_timeout();
+    client.close();
+    Some(negotiated)
 }
 
 impl fmt::Display for ZookeeperInfo {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (connect, asked) = (&self.connect, &self.requested_timeout);
+        let (connect, requested) = (&self.connect, &self.requested_timeout);
         write!(
             f,
-            "ZooKeeper at {connect} (sessions of {asked} ms are asked for, "
+            "ZooKeeper at {connect} (sessions of {requested} ms are asked for, "
         )?;
         match self.negotiated_timeout {
-            Some(given) => write!(f, "and of {} ms given)", given.as_millis()),
+            Some(negotiated) => write!(f, "and of {} ms given)", negotiated.as_millis()),
             None => f.write_str("and it is not reached from here)"),
         }
     }
 }
-// RENAME all asked requested
-// RENAME all given negotiated
-// RENAME all ensemble client

@@ -88,20 +88,20 @@ impl Format {
         &self,
         out: &mut impl Write,
         topic: &str,
-        read: &FetchedRecord,
+        fetched: &FetchedRecord,
     ) -> io::Result<()> {
         match self {
-            Self::Json => writeln!(out, "{}", as_json(topic, read)),
+            Self::Json => writeln!(out, "{}", as_json(topic, fetched)),
             Self::Parts(parts) => parts
                 .iter()
-                .try_for_each(|part| part.write(out, topic, read)),
+                .try_for_each(|part| part.write(out, topic, fetched)),
         }
     }
 }
 
 impl Part {
-    fn write(&self, out: &mut impl Write, topic: &str, read: &FetchedRecord) -> io::Result<()> {
-        let record = &read.record;
+    fn write(&self, out: &mut impl Write, topic: &str, fetched: &FetchedRecord) -> io::Result<()> {
+        let record = &fetched.record;
         let length = |bytes: &Option<bytes::Bytes>| {
             bytes
                 .as_ref()
@@ -112,7 +112,7 @@ impl Part {
             Self::Value => out.write_all(record.value.as_deref().unwrap_or_default()),
             Self::Key => out.write_all(record.key.as_deref().unwrap_or_default()),
             Self::Topic => out.write_all(topic.as_bytes()),
-            Self::Partition => write!(out, "{}", read.partition),
+            Self::Partition => write!(out, "{}", fetched.partition),
             Self::Offset => write!(out, "{}", record.offset.0),
             Self::Time => write!(out, "{}", record.timestamp.0),
             Self::ValueLength => out.write_all(length(&record.value).as_bytes()),
@@ -132,18 +132,18 @@ impl Part {
     }
 }
 
-fn unknown_sequence(before: char, letter: Option<char>) -> Failure {
-    let shown = letter.map_or_else(String::new, String::from);
+fn unknown_sequence(prefix: char, letter: Option<char>) -> Failure {
+    let suffix = letter.map_or_else(String::new, String::from);
     Failure::usage(format!(
-        "unknown sequence {before}{shown} in the format string"
+        "unknown sequence {prefix}{suffix} in the format string"
     ))
 }
 
-fn as_json(topic: &str, read: &FetchedRecord) -> Value {
-    let record = &read.record;
+fn as_json(topic: &str, fetched: &FetchedRecord) -> Value {
+    let record = &fetched.record;
     let mut object = Map::new();
     object.insert("topic".to_owned(), topic.into());
-    object.insert("partition".to_owned(), read.partition.into());
+    object.insert("partition".to_owned(), fetched.partition.into());
     object.insert("offset".to_owned(), record.offset.0.into());
     object.insert("timestamp".to_owned(), record.timestamp.0.into());
     insert_bytes(&mut object, "key", record.key.as_deref());
@@ -228,6 +228,3 @@ mod tests {
         assert_eq!(value["headers"][0]["key"], "h");
     }
 }
-// RENAME all read fetched
-// RENAME all shown suffix
-// RENAME all before prefix

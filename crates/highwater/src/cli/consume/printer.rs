@@ -29,8 +29,8 @@ pub(super) struct StandardOutput(File);
 
 impl StandardOutput {
     pub(super) fn open() -> io::Result<Self> {
-        let own = io::stdout().as_fd().try_clone_to_owned()?;
-        Ok(Self(own.into()))
+        let descriptor = io::stdout().as_fd().try_clone_to_owned()?;
+        Ok(Self(descriptor.into()))
     }
 }
 
@@ -45,10 +45,9 @@ impl Write for StandardOutput {
 }
 
 impl Sink for StandardOutput {
-    // RENAME local most timeout
-    fn wait(&mut self, most: Duration) -> io::Result<bool> {
-        let most = Timespec::try_from(most).map_err(io::Error::other)?;
-        let ready = poll(&mut [PollFd::new(&self.0, PollFlags::OUT)], Some(&most))?;
+    fn wait(&mut self, timeout: Duration) -> io::Result<bool> {
+        let timeout = Timespec::try_from(timeout).map_err(io::Error::other)?;
+        let ready = poll(&mut [PollFd::new(&self.0, PollFlags::OUT)], Some(&timeout))?;
         Ok(ready > 0)
     }
 
@@ -68,8 +67,7 @@ struct PendingRecord {
     end: usize,
     partition: i32,
     /// The offset that follows the record.
-    // RENAME next next_offset
-    next: i64,
+    next_offset: i64,
     bytes: u64,
 }
 
@@ -134,7 +132,7 @@ impl<'c, S: Sink> Printer<'c, S> {
             self.pending.push_back(PendingRecord {
                 end: self.text.len(),
                 partition: read.partition,
-                next: read.record.offset.0 + 1,
+                next_offset: read.record.offset.0 + 1,
                 bytes: read.record.value.as_ref().map_or(0, |it| it.len() as u64),
             });
         }
@@ -149,48 +147,45 @@ impl<'c, S: Sink> Printer<'c, S> {
         timeout: Duration,
     ) -> io::Result<()> {
         let deadline = Instant::now() + timeout;
-        self.note_printed(next);
+        self.advance_printed_offsets(next);
         while self.written < self.text.len() {
             let left = deadline.saturating_duration_since(Instant::now());
             if !ignore_transient(self.out.wait(left), false)? {
                 break;
             }
-            let until = self.next_end();
+            let until = self.next_write_end();
             let text = self.text.get(self.written..until).unwrap_or_default();
             self.written += ignore_transient(self.out.write(text), 0)?;
-            self.note_printed(next);
+            self.advance_printed_offsets(next);
         }
         Ok(())
     }
 
     /// Returns the end of the next write, which is a record boundary if one is within `WRITE_MAX`
     /// bytes.
-    // RENAME local most limit
-    // RENAME next_end next_write_end
-    fn next_end(&self) -> usize {
-        let most = self.text.len().min(self.written + WRITE_MAX);
-        let ends = self.pending.iter().map(|mark| mark.end);
-        ends.take_while(|&end| end <= most).last().unwrap_or(most)
+    fn next_write_end(&self) -> usize {
+        let limit = self.text.len().min(self.written + WRITE_MAX);
+        let ends = self.pending.iter().map(|pending| pending.end);
+        ends.take_while(|&end| end <= limit).last().unwrap_or(limit)
     }
 
-    // RENAME note_printed advance_printed_offsets
-    fn note_printed(&mut self, next: &mut BTreeMap<i32, i64>) {
+    fn advance_printed_offsets(&mut self, next: &mut BTreeMap<i32, i64>) {
         let written = self.written;
-        while let Some(mark) = self.pending.pop_front_if(|mark| mark.end <= written) {
-            next.insert(mark.partition, mark.next);
-            self.complete_end = mark.end;
+        while let Some(pending) = self.pending.pop_front_if(|pending| pending.end <= written) {
+            next.insert(pending.partition, pending.next_offset);
+            self.complete_end = pending.end;
             self.records += 1;
-            self.bytes += mark.bytes;
+            self.bytes += pending.bytes;
         }
     }
 
     /// Discards the unprinted records. A partially written record is still completed.
     pub(super) fn discard_pending(&mut self) {
-        let begun = self
+        let partial = self
             .pending
             .front()
             .filter(|_| self.written > self.complete_end);
-        let end = begun.map_or(self.written, |mark| mark.end);
+        let end = partial.map_or(self.written, |pending| pending.end);
         self.text.truncate(end);
         self.remaining = self.remaining.saturating_add(self.pending.len() as u64);
         self.pending.clear();
@@ -232,10 +227,10 @@ mod tests {
             if self.closed {
                 return Err(io::ErrorKind::BrokenPipe.into());
             }
-            let taken = text.len().min(self.space);
-            self.space -= taken;
-            self.text.extend_from_slice(&text[..taken]);
-            Ok(taken)
+            let accepted = text.len().min(self.space);
+            self.space -= accepted;
+            self.text.extend_from_slice(&text[..accepted]);
+            Ok(accepted)
         }
 
         fn flush(&mut self) -> io::Result<()> {
@@ -323,7 +318,3 @@ mod tests {
         assert_eq!(pipe.text, b"a\nb\n");
     }
 }
-// RENAME all own descriptor
-// RENAME all mark pending
-// RENAME all begun partial
-// RENAME all taken accepted

@@ -19,8 +19,7 @@ pub(super) const DEFAULT_PORT: u16 = 9092;
 const DEFAULT_BROKERS: u16 = 3;
 /// Number of voters. Smaller clusters use a single voter, because two tolerate no failure either.
 const VOTERS: u16 = 3;
-// RENAME SETTINGS PROPERTIES_FILE
-const SETTINGS: &str = "server.properties";
+const PROPERTIES_FILE: &str = "server.properties";
 
 /// The ID, port and directory of one broker. IDs start at 1.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -33,7 +32,7 @@ pub(super) struct BrokerLayout {
 impl BrokerLayout {
     /// Returns the path of the properties file.
     pub(super) fn properties_file(&self) -> PathBuf {
-        self.directory.join(SETTINGS)
+        self.directory.join(PROPERTIES_FILE)
     }
 
     /// Returns the path of the file that captures the broker's output.
@@ -57,24 +56,23 @@ pub(super) struct Layout {
 
 impl Layout {
     /// Chooses ports and directories, and writes the properties files.
-    // RENAME local place broker
     pub(super) fn create(command: &DevCommand) -> Result<Self, Failure> {
-        let (directory, temporary) = directory(command.data.as_deref())?;
-        let there = ExistingCluster::find(&directory);
-        let brokers = command.brokers.unwrap_or(there.brokers(DEFAULT_BROKERS));
-        if brokers < there.brokers(0) {
+        let (directory, temporary) = create_directory(command.data.as_deref())?;
+        let existing = ExistingCluster::find(&directory);
+        let brokers = command.brokers.unwrap_or(existing.brokers(DEFAULT_BROKERS));
+        if brokers < existing.brokers(0) {
             return Err(Failure::new(
                 FAILED,
                 format!(
                     "{} contains a cluster of {} brokers",
                     directory.display(),
-                    there.brokers(0)
+                    existing.brokers(0)
                 ),
                 "Omit --brokers, or choose another directory with --data.",
             ));
         }
-        let on_zookeeper = command.zookeeper || there.on_zookeeper;
-        if on_zookeeper && there.brokers > 0 && !there.on_zookeeper {
+        let on_zookeeper = command.zookeeper || existing.on_zookeeper;
+        if on_zookeeper && existing.brokers > 0 && !existing.on_zookeeper {
             return Err(Failure::new(
                 FAILED,
                 format!(
@@ -84,30 +82,31 @@ impl Layout {
                 "Omit --zookeeper, or choose another directory with --data.",
             ));
         }
-        let usual = if brokers < VOTERS { 1 } else { VOTERS };
-        let voters = there.voters.unwrap_or(usual);
-        let mut free = PortAllocator::default();
-        let places = lay_out_brokers(command, brokers, &directory, &mut free)?;
+        let default_voters = if brokers < VOTERS { 1 } else { VOTERS };
+        let voters = existing.voters.unwrap_or(default_voters);
+        let mut ports = PortAllocator::default();
+        let layouts = lay_out_brokers(command, brokers, &directory, &mut ports)?;
         let controllers = (0..voters)
-            .map(|_| free.any())
+            .map(|_| ports.allocate())
             .collect::<Result<Vec<_>, _>>()?;
-        let zookeeper = on_zookeeper.then(|| free.any()).transpose()?;
-        let secure = secure(command, &directory, there.brokers > 0)?;
+        let zookeeper = on_zookeeper.then(|| ports.allocate()).transpose()?;
+        let secure = find_or_create_security_files(command, &directory, existing.brokers > 0)?;
         let security = secure.as_ref().map(SecurityFiles::settings).transpose()?;
-        for place in &places {
-            fs::create_dir_all(&place.directory)?;
-            let mut properties = properties(command, place, brokers, &controllers, zookeeper);
+        for broker in &layouts {
+            fs::create_dir_all(&broker.directory)?;
+            let mut properties =
+                render_properties(command, broker, brokers, &controllers, zookeeper);
             if let Some(settings) = &security {
                 properties = with_security(&properties, settings);
             }
-            fs::write(place.properties_file(), properties)?;
+            fs::write(broker.properties_file(), properties)?;
         }
         Ok(Self {
             directory,
             temporary,
             zookeeper,
             secure,
-            brokers: places,
+            brokers: layouts,
         })
     }
 
@@ -120,9 +119,8 @@ impl Layout {
         self.temporary.is_none()
     }
 
-    // RENAME local place broker
     pub(super) fn ports(&self) -> impl Iterator<Item = u16> {
-        self.brokers.iter().map(|place| place.port)
+        self.brokers.iter().map(|broker| broker.port)
     }
 
     /// Returns the value for `bootstrap.servers`.
@@ -160,7 +158,7 @@ fn lay_out_brokers(
         Some(0) => None,
         Some(first) => Some(first),
         None => ports
-            .are_free(DEFAULT_PORT, brokers)
+            .try_reserve(DEFAULT_PORT, brokers)
             .then_some(DEFAULT_PORT),
     };
     let mut layouts = Vec::new();
@@ -171,7 +169,7 @@ fn lay_out_brokers(
                     "{brokers} ports starting at {first} would exceed 65535"
                 ))
             })?,
-            None => ports.any()?,
+            None => ports.allocate()?,
         };
         layouts.push(BrokerLayout {
             id,
@@ -183,14 +181,13 @@ fn lay_out_brokers(
 }
 
 /// Returns the directory's existing security files, or creates them if `--secure` is set.
-// RENAME secure find_or_create_security_files
-fn secure(
+fn find_or_create_security_files(
     command: &DevCommand,
     directory: &Path,
     has_cluster: bool,
 ) -> Result<Option<SecurityFiles>, Failure> {
     match SecurityFiles::find(directory) {
-        Some(found) => Ok(Some(found)),
+        Some(files) => Ok(Some(files)),
         None if !command.secure => Ok(None),
         None if has_cluster => Err(Failure::new(
             FAILED,
@@ -221,7 +218,7 @@ struct ExistingCluster {
 
 impl ExistingCluster {
     fn find(directory: &Path) -> Self {
-        let settings = |id: u16| directory.join(format!("broker-{id}")).join(SETTINGS);
+        let settings = |id: u16| directory.join(format!("broker-{id}")).join(PROPERTIES_FILE);
         let brokers = (1..=u16::MAX).take_while(|id| settings(*id).exists());
         let brokers = u16::try_from(brokers.count()).unwrap_or(u16::MAX);
         let first = fs::read_to_string(settings(1)).ok();
@@ -249,22 +246,21 @@ impl ExistingCluster {
     }
 }
 
-// RENAME directory create_directory
-fn directory(data: Option<&Path>) -> Result<(PathBuf, Option<TemporaryDirectory>), Failure> {
-    let refused = |path: &Path, error: &dyn std::fmt::Display| {
+fn create_directory(data: Option<&Path>) -> Result<(PathBuf, Option<TemporaryDirectory>), Failure> {
+    let creation_error = |path: &Path, error: &dyn std::fmt::Display| {
         let message = format!("cannot create a directory in {}: {error}", path.display());
         Failure::new(FAILED, message, "Choose another directory with --data.")
     };
     match data {
         Some(path) => {
-            fs::create_dir_all(path).map_err(|error| refused(path, &error))?;
+            fs::create_dir_all(path).map_err(|error| creation_error(path, &error))?;
             Ok((fs::canonicalize(path)?, None))
         }
         None => {
             let parent = std::env::temp_dir();
-            let made =
-                TemporaryDirectory::create(&parent).map_err(|error| refused(&parent, &error))?;
-            Ok((made.path().to_owned(), Some(made)))
+            let created = TemporaryDirectory::create(&parent)
+                .map_err(|error| creation_error(&parent, &error))?;
+            Ok((created.path().to_owned(), Some(created)))
         }
     }
 }
@@ -275,19 +271,16 @@ fn directory(data: Option<&Path>) -> Result<(PathBuf, Option<TemporaryDirectory>
 struct PortAllocator(Vec<TcpListener>);
 
 impl PortAllocator {
-    // RENAME local free all_free
-    // RENAME are_free try_reserve
-    fn are_free(&mut self, first: u16, count: u16) -> bool {
+    fn try_reserve(&mut self, first: u16, count: u16) -> bool {
         let port = |number: u16| first.checked_add(number);
-        let taken = |number| TcpListener::bind(("127.0.0.1", port(number)?)).ok();
-        let listeners: Option<Vec<_>> = (0..count).map(taken).collect();
-        let free = listeners.is_some();
+        let bind = |number| TcpListener::bind(("127.0.0.1", port(number)?)).ok();
+        let listeners: Option<Vec<_>> = (0..count).map(bind).collect();
+        let all_free = listeners.is_some();
         self.0.extend(listeners.unwrap_or_default());
-        free
+        all_free
     }
 
-    // RENAME any allocate
-    fn any(&mut self) -> Result<u16, Failure> {
+    fn allocate(&mut self) -> Result<u16, Failure> {
         let listener = TcpListener::bind(("127.0.0.1", 0))?;
         let port = listener.local_addr()?.port();
         self.0.push(listener);
@@ -296,11 +289,9 @@ impl PortAllocator {
 }
 
 /// Returns the content of one broker's properties file.
-// RENAME local place broker
-// RENAME properties render_properties
-fn properties(
+fn render_properties(
     command: &DevCommand,
-    place: &BrokerLayout,
+    broker: &BrokerLayout,
     brokers: u16,
     controllers: &[u16],
     zookeeper: Option<u16>,
@@ -309,7 +300,7 @@ fn properties(
         id,
         port,
         directory,
-    } = place;
+    } = broker;
     let mut lines = vec![
         (
             if zookeeper.is_some() {
@@ -336,10 +327,10 @@ fn properties(
         let voters: Vec<_> = voters.collect();
         lines.push(("controller.quorum.voters", voters.join(",")));
         lines.push(("controller.listener.names", "CONTROLLER".to_owned()));
-        let own = controllers.get(usize::from(*id) - 1);
-        let roles = match own {
-            Some(own) => {
-                listeners.push_str(&format!(",CONTROLLER://127.0.0.1:{own}"));
+        let controller_port = controllers.get(usize::from(*id) - 1);
+        let roles = match controller_port {
+            Some(controller_port) => {
+                listeners.push_str(&format!(",CONTROLLER://127.0.0.1:{controller_port}"));
                 "broker,controller"
             }
             None => "broker",
@@ -374,9 +365,8 @@ mod tests {
         }
     }
 
-    // RENAME local place broker
-    fn config(place: &BrokerLayout) -> BrokerConfig {
-        let text = fs::read_to_string(place.properties_file()).expect("written");
+    fn config(broker: &BrokerLayout) -> BrokerConfig {
+        let text = fs::read_to_string(broker.properties_file()).expect("written");
         let properties = Properties::parse(&text).expect("a properties file");
         let parsed = BrokerConfig::from_properties(&properties, "localhost");
         parsed.expect("valid settings").0
@@ -403,48 +393,46 @@ mod tests {
     #[test]
     fn port_zero_selects_free_ports() {
         let directory = tempfile::tempdir().expect("a directory");
-        let mut wanted = command(Some(3), directory.path());
-        wanted.port = Some(0);
-        let layout = Layout::create(&wanted).expect("a layout");
+        let mut arguments = command(Some(3), directory.path());
+        arguments.port = Some(0);
+        let layout = Layout::create(&arguments).expect("a layout");
         let ports: std::collections::BTreeSet<_> = layout.ports().collect();
         assert!(ports.len() == 3 && !ports.contains(&0), "{ports:?}");
         assert!(!ports.contains(&DEFAULT_PORT), "{ports:?}");
     }
 
     #[test]
-    // RENAME local place broker
     fn metadata_mode_is_fixed_at_first_start() {
         let directory = tempfile::tempdir().expect("a directory");
-        let mut wanted = command(Some(2), directory.path());
-        wanted.zookeeper = true;
-        let layout = Layout::create(&wanted).expect("a layout");
+        let mut arguments = command(Some(2), directory.path());
+        arguments.zookeeper = true;
+        let layout = Layout::create(&arguments).expect("a layout");
         let port = layout.zookeeper.expect("a ZooKeeper");
-        for place in &layout.brokers {
-            let kept = config(place).zookeeper.expect("in ZooKeeper");
-            assert_eq!(kept.servers, [("127.0.0.1".to_owned(), port)]);
+        for broker in &layout.brokers {
+            let zookeeper_config = config(broker).zookeeper.expect("in ZooKeeper");
+            assert_eq!(zookeeper_config.servers, [("127.0.0.1".to_owned(), port)]);
         }
-        let again = Layout::create(&command(None, directory.path())).expect("a layout");
-        assert!(again.zookeeper.is_some() && again.brokers.len() == 2);
+        let reopened = Layout::create(&command(None, directory.path())).expect("a layout");
+        assert!(reopened.zookeeper.is_some() && reopened.brokers.len() == 2);
         let other = tempfile::tempdir().expect("a directory");
         Layout::create(&command(Some(1), other.path())).expect("a layout");
-        wanted.data = Some(other.path().to_owned());
-        wanted.brokers = None;
-        assert!(Layout::create(&wanted).is_err());
+        arguments.data = Some(other.path().to_owned());
+        arguments.brokers = None;
+        assert!(Layout::create(&arguments).is_err());
     }
 
     #[test]
-    // RENAME local place broker
     fn security_mode_is_fixed_at_first_start() {
         let directory = tempfile::tempdir().expect("a directory");
-        let mut wanted = command(Some(3), directory.path());
-        wanted.secure = true;
-        let layout = Layout::create(&wanted).expect("a layout");
+        let mut arguments = command(Some(3), directory.path());
+        arguments.secure = true;
+        let layout = Layout::create(&arguments).expect("a layout");
         let client = layout.secure.expect("secure").client;
         let before = fs::read_to_string(&client).expect("written");
-        let again = Layout::create(&command(None, directory.path())).expect("a layout");
+        let reopened = Layout::create(&command(None, directory.path())).expect("a layout");
         assert_eq!(fs::read_to_string(&client).expect("there"), before);
-        for place in &again.brokers {
-            let config = config(place);
+        for broker in &reopened.brokers {
+            let config = config(broker);
             assert!(config.listeners.iter().all(|it| it.protocol.has_sasl()));
             assert!(
                 config
@@ -455,18 +443,18 @@ mod tests {
         }
         let plain = tempfile::tempdir().expect("a directory");
         Layout::create(&command(Some(1), plain.path())).expect("a layout");
-        wanted.data = Some(plain.path().to_owned());
-        wanted.brokers = None;
-        assert!(Layout::create(&wanted).is_err(), "it has no users");
+        arguments.data = Some(plain.path().to_owned());
+        arguments.brokers = None;
+        assert!(Layout::create(&arguments).is_err(), "it has no users");
     }
 
     #[test]
     fn existing_cluster_can_grow_but_not_shrink() {
         let directory = tempfile::tempdir().expect("a directory");
-        let lone = Layout::create(&command(Some(1), directory.path())).expect("a layout");
-        assert_eq!(config(&lone.brokers[0]).quorum.voters.len(), 1);
-        let again = Layout::create(&command(None, directory.path())).expect("a layout");
-        assert_eq!(again.brokers.len(), 1);
+        let single = Layout::create(&command(Some(1), directory.path())).expect("a layout");
+        assert_eq!(config(&single.brokers[0]).quorum.voters.len(), 1);
+        let reopened = Layout::create(&command(None, directory.path())).expect("a layout");
+        assert_eq!(reopened.brokers.len(), 1);
         // Brokers can be added, but the voters stay the same.
         let grown = Layout::create(&command(Some(3), directory.path())).expect("a layout");
         let configs: Vec<_> = grown.brokers.iter().map(config).collect();
@@ -474,17 +462,3 @@ mod tests {
         assert!(Layout::create(&command(Some(2), directory.path())).is_err());
     }
 }
-// RENAME all there existing
-// RENAME all places layouts
-// RENAME all place layout_entry
-// RENAME all refused creation_error
-// RENAME all made created
-// RENAME all taken bind
-// RENAME all own controller_port
-// RENAME all wanted arguments
-// RENAME all usual default_voters
-// RENAME all found files
-// RENAME all lone single
-// RENAME all again reopened
-// RENAME all free ports
-// RENAME all kept zookeeper_config

@@ -35,13 +35,12 @@ pub(crate) fn run(command: &DevCommand, output: &Output) -> Result<(), Failure> 
     let layout = Layout::create(command)?;
     // Keep the directory after an error, whose message may refer to log files in it. The next start
     // removes it.
-    run_all(command, &layout, &stop, output)?;
+    run_cluster(command, &layout, &stop, output)?;
     layout.clean_up();
     Ok(())
 }
 
-// RENAME run_all run_cluster
-fn run_all(
+fn run_cluster(
     command: &DevCommand,
     layout: &Layout,
     stop: &StopSignal,
@@ -63,7 +62,7 @@ fn run_all(
                 false => startup_message(layout, &nodes, zookeeper.as_ref()),
             };
             // Keep running even if standard output is closed.
-            let _ = output::text(&text);
+            let _ = output::print_text(&text);
             supervise(&mut nodes, stop, output)?;
         }
         Ok(())
@@ -92,8 +91,8 @@ fn wait_until_ready(
         if stop.is_requested() {
             return Ok(false);
         }
-        if let Some(ended) = nodes.take_exited().first() {
-            return Err(nodes.startup_failure(ended));
+        if let Some(exited) = nodes.take_exited().first() {
+            return Err(nodes.startup_failure(exited));
         }
         let cluster = Cluster::connect(Options {
             bootstrap: bootstrap.clone(),
@@ -123,25 +122,25 @@ fn wait_until_ready(
 /// Reports brokers that exit, and restarts them when the user presses Enter. Runs until a stop
 /// signal.
 fn supervise(nodes: &mut Nodes, stop: &StopSignal, output: &Output) -> Result<(), Failure> {
-    let say = |text: String| {
+    let notify = |text: String| {
         // In JSON mode, standard output has exactly one line, so notices go to standard error.
         // Write errors are ignored.
         let _ = match output.is_json() {
             true => io::stderr()
                 .write_all(text.as_bytes())
                 .map_err(Failure::from),
-            false => output::text(&text),
+            false => output::print_text(&text),
         };
     };
-    let enters = enter_presses();
+    let presses = enter_presses();
     while !stop.is_requested() {
-        for ended in nodes.take_exited() {
-            let how = nodes.restart_hint(&ended, io::stdin().is_terminal());
-            say(format!("\n{ended}. {how}\n"));
+        for exited in nodes.take_exited() {
+            let hint = nodes.restart_hint(&exited, io::stdin().is_terminal());
+            notify(format!("\n{exited}. {hint}\n"));
         }
-        while enters.try_recv().is_ok() {
+        while presses.try_recv().is_ok() {
             for RunningBroker { id, process, .. } in nodes.restart_exited()? {
-                say(format!(
+                notify(format!(
                     "broker {id} is running again, as process {process}\n"
                 ));
             }
@@ -227,7 +226,3 @@ fn startup_message(layout: &Layout, nodes: &Nodes, zookeeper: Option<&Zookeeper>
     );
     text
 }
-// RENAME all ended exited
-// RENAME all say notify
-// RENAME all how hint
-// RENAME all enters presses

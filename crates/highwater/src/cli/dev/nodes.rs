@@ -65,15 +65,15 @@ impl fmt::Display for ExitedBroker {
     }
 }
 
-fn spawn(place: &BrokerLayout) -> Result<Child, Failure> {
+fn spawn(broker: &BrokerLayout) -> Result<Child, Failure> {
     let log = File::options()
         .create(true)
         .append(true)
-        .open(place.log_file())?;
+        .open(broker.log_file())?;
     let program = std::env::current_exe()?;
     let process = Command::new(program)
         .arg("server")
-        .arg(place.properties_file())
+        .arg(broker.properties_file())
         .args(["--stop-with-parent", &std::process::id().to_string()])
         .stdin(Stdio::null())
         .stdout(log.try_clone()?)
@@ -85,8 +85,7 @@ fn spawn(place: &BrokerLayout) -> Result<Child, Failure> {
     Ok(process?)
 }
 
-// RENAME signal send_signal
-fn signal(process: &Child, signal: Signal) {
+fn send_signal(process: &Child, signal: Signal) {
     let pid = i32::try_from(process.id()).ok().and_then(Pid::from_raw);
     if let Some(pid) = pid {
         // The process may have just exited.
@@ -97,10 +96,10 @@ fn signal(process: &Child, signal: Signal) {
 impl Nodes {
     pub(super) fn start(layout: &Layout) -> Result<Self, Failure> {
         let mut nodes = Self(Vec::new());
-        for place in &layout.brokers {
-            match spawn(place) {
+        for broker in &layout.brokers {
+            match spawn(broker) {
                 Ok(process) => nodes.0.push(Node {
-                    layout: place.clone(),
+                    layout: broker.clone(),
                     process: Some(process),
                 }),
                 Err(failure) => {
@@ -123,13 +122,13 @@ impl Nodes {
 
     /// Returns the brokers that have exited since the last call.
     pub(super) fn take_exited(&mut self) -> Vec<ExitedBroker> {
-        let mut ended = Vec::new();
+        let mut exited = Vec::new();
         for node in &mut self.0 {
             let Some(process) = &mut node.process else {
                 continue;
             };
             if let Ok(Some(status)) = process.try_wait() {
-                ended.push(ExitedBroker {
+                exited.push(ExitedBroker {
                     layout: node.layout.clone(),
                     process: process.id(),
                     status,
@@ -137,7 +136,7 @@ impl Nodes {
                 node.process = None;
             }
         }
-        ended
+        exited
     }
 
     /// Restarts the brokers that have exited, and returns them.
@@ -150,26 +149,26 @@ impl Nodes {
         Ok(restarted)
     }
 
-    pub(super) fn restart_hint(&self, ended: &ExitedBroker, by_key: bool) -> String {
-        if by_key {
+    pub(super) fn restart_hint(&self, exited: &ExitedBroker, is_interactive: bool) -> String {
+        if is_interactive {
             return "Press Enter to start it again.".to_owned();
         }
-        let settings = ended.layout.properties_file();
+        let settings = exited.layout.properties_file();
         format!("To start it again: highwater server {}", settings.display())
     }
 
     /// Returns the failure for a broker that exited during startup, with the last lines of its log.
-    pub(super) fn startup_failure(&self, ended: &ExitedBroker) -> Failure {
-        let log = std::fs::read_to_string(ended.layout.log_file()).unwrap_or_default();
+    pub(super) fn startup_failure(&self, exited: &ExitedBroker) -> Failure {
+        let log = std::fs::read_to_string(exited.layout.log_file()).unwrap_or_default();
         let lines: Vec<&str> = log.lines().collect();
         let last = lines[lines.len().saturating_sub(5)..].join("\n       ");
-        Failure::new(FAILED, format!("{ended}:\n       {last}"), "")
+        Failure::new(FAILED, format!("{exited}:\n       {last}"), "")
     }
 
     /// Kills all running brokers and waits for them to exit.
     pub(super) fn kill(&mut self) {
         let running = || self.0.iter().filter_map(|node| node.process.as_ref());
-        running().for_each(|process| signal(process, Signal::KILL));
+        running().for_each(|process| send_signal(process, Signal::KILL));
         for node in &mut self.0 {
             if let Some(mut process) = node.process.take() {
                 // Nothing more can be done if waiting fails after SIGKILL.
@@ -181,7 +180,7 @@ impl Nodes {
     /// Asks all brokers to shut down gracefully, and kills those that exceed the timeout.
     pub(super) fn shut_down(&mut self) {
         let running = self.0.iter().filter_map(|node| node.process.as_ref());
-        running.for_each(|process| signal(process, Signal::TERM));
+        running.for_each(|process| send_signal(process, Signal::TERM));
         let deadline = Instant::now() + SHUTDOWN_TIMEOUT;
         while self.running().next().is_some() && Instant::now() < deadline {
             thread::sleep(POLL_INTERVAL);
@@ -190,6 +189,3 @@ impl Nodes {
         self.kill();
     }
 }
-// RENAME all place broker
-// RENAME all ended exited
-// RENAME all by_key is_interactive

@@ -37,32 +37,32 @@ impl SecurityFiles {
 
     /// Returns the files of an earlier run, if they exist.
     pub(super) fn find(directory: &Path) -> Option<Self> {
-        let found = Self::at(directory);
-        found.nodes.exists().then_some(found)
+        let files = Self::at(directory);
+        files.nodes.exists().then_some(files)
     }
 
     /// Generates new certificates, passwords and properties files.
     pub(super) fn generate(directory: &Path) -> Result<Self, Failure> {
-        let made = Self::at(directory);
+        let files = Self::at(directory);
         let (authority, node) = (directory.join("ca.pem"), directory.join("node.pem"));
-        let certificates = certificates()
+        let certificates = generate_certificates()
             .map_err(|error| Failure::failed(format!("cannot generate certificates: {error}")))?;
-        write(&authority, &certificates.authority)?;
-        write(&node, &certificates.node)?;
-        let (of_client, of_nodes) = (password(), password());
+        write_private_file(&authority, &certificates.authority)?;
+        write_private_file(&node, &certificates.node)?;
+        let (client_password, node_password) = (generate_password(), generate_password());
         let authority = authority.display();
         let client = format!(
             "security.protocol=SASL_SSL\n\
              sasl.mechanism=PLAIN\n\
              sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required \
-             username=\"{CLIENT_USER}\" password=\"{of_client}\";\n\
+             username=\"{CLIENT_USER}\" password=\"{client_password}\";\n\
              ssl.truststore.type=PEM\n\
              ssl.truststore.location={authority}\n"
         );
-        write(&made.client, &client)?;
+        write_private_file(&files.client, &client)?;
         let scram = format!(
             "scram-sha-512.sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule \
-             required username=\"{NODE_USER}\" password=\"{of_nodes}\";"
+             required username=\"{NODE_USER}\" password=\"{node_password}\";"
         );
         let nodes = format!(
             "listener.security.protocol.map=SASL_SSL:SASL_SSL,CONTROLLER:SASL_SSL\n\
@@ -74,15 +74,15 @@ impl SecurityFiles {
              listener.name.sasl_ssl.{scram}\n\
              listener.name.controller.{scram}\n\
              listener.name.sasl_ssl.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule \
-             required user_{CLIENT_USER}=\"{of_client}\";\n\
+             required user_{CLIENT_USER}=\"{client_password}\";\n\
              ssl.keystore.type=PEM\n\
              ssl.keystore.location={}\n\
              ssl.truststore.type=PEM\n\
              ssl.truststore.location={authority}\n",
             node.display()
         );
-        write(&made.nodes, &nodes)?;
-        Ok(made)
+        write_private_file(&files.nodes, &nodes)?;
+        Ok(files)
     }
 
     /// Reads the security settings shared by all nodes.
@@ -98,8 +98,7 @@ struct Certificates {
     node: String,
 }
 
-// RENAME certificates generate_certificates
-fn certificates() -> Result<Certificates, rcgen::Error> {
+fn generate_certificates() -> Result<Certificates, rcgen::Error> {
     let mut params = CertificateParams::new(Vec::new())?;
     params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
     params
@@ -118,16 +117,14 @@ fn certificates() -> Result<Certificates, rcgen::Error> {
     })
 }
 
-// RENAME password generate_password
-fn password() -> String {
+fn generate_password() -> String {
     let mut random = [0; 18];
     OsEntropy.fill(&mut random);
     authentication::nonce(&random)
 }
 
 /// Writes a file that only its owner may read.
-// RENAME write write_private_file
-fn write(path: &Path, text: &str) -> Result<(), Failure> {
+fn write_private_file(path: &Path, text: &str) -> Result<(), Failure> {
     let mut options = OpenOptions::new();
     let mut file = options
         .write(true)
@@ -137,7 +134,3 @@ fn write(path: &Path, text: &str) -> Result<(), Failure> {
         .open(path)?;
     Ok(file.write_all(text.as_bytes())?)
 }
-// RENAME all found files
-// RENAME all made files
-// RENAME all of_client client_password
-// RENAME all of_nodes node_password

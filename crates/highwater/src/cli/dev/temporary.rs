@@ -24,21 +24,21 @@ impl TemporaryDirectory {
         remove_abandoned(parent);
         let process = std::process::id();
         let mut path = parent.join(format!("{PREFIX}{process}"));
-        let mut more = 1;
+        let mut suffix = 1;
         // A process in another container may have the same process ID.
         while let Err(error) = fs::create_dir(&path) {
             if error.kind() != io::ErrorKind::AlreadyExists {
                 return Err(error);
             }
-            more += 1;
-            path = parent.join(format!("{PREFIX}{process}-{more}"));
+            suffix += 1;
+            path = parent.join(format!("{PREFIX}{process}-{suffix}"));
         }
         // Lock the file before renaming it, so that no other process can see it unlocked.
-        let unnamed = path.join("lock.new");
-        let lock = File::create_new(&unnamed)?;
+        let staging = path.join("lock.new");
+        let lock = File::create_new(&staging)?;
         lock.lock()?;
         rustix::io::fcntl_setfd(&lock, FdFlags::empty())?;
-        fs::rename(unnamed, path.join(LOCK))?;
+        fs::rename(staging, path.join(LOCK))?;
         Ok(Self { path, _lock: lock })
     }
 
@@ -54,8 +54,8 @@ impl TemporaryDirectory {
 
 fn remove_abandoned(parent: &Path) {
     for entry in fs::read_dir(parent).into_iter().flatten().flatten() {
-        let is_named = entry.file_name().to_string_lossy().starts_with(PREFIX);
-        if is_named && is_abandoned(&entry.path()) {
+        let has_prefix = entry.file_name().to_string_lossy().starts_with(PREFIX);
+        if has_prefix && is_abandoned(&entry.path()) {
             // A leftover directory is harmless.
             let _ = fs::remove_dir_all(entry.path());
         }
@@ -64,8 +64,8 @@ fn remove_abandoned(parent: &Path) {
 
 /// Returns whether the directory belongs to this user and its lock is no longer held.
 fn is_abandoned(path: &Path) -> bool {
-    let own = rustix::process::geteuid().as_raw();
-    let is_own = |path: &Path| fs::symlink_metadata(path).is_ok_and(|it| it.uid() == own);
+    let user_id = rustix::process::geteuid().as_raw();
+    let is_own = |path: &Path| fs::symlink_metadata(path).is_ok_and(|it| it.uid() == user_id);
     let lock = path.join(LOCK);
     let is_unlocked = || File::open(&lock).is_ok_and(|lock| lock.try_lock().is_ok());
     is_own(path) && is_own(&lock) && is_unlocked()
@@ -79,9 +79,9 @@ mod tests {
     fn only_abandoned_directories_are_removed() {
         let parent = tempfile::tempdir().expect("a directory");
         let running = TemporaryDirectory::create(parent.path()).expect("a directory");
-        let gone = TemporaryDirectory::create(parent.path()).expect("another name");
-        let (gone, lock) = (gone.path.clone(), gone._lock);
-        assert!(running.path != gone);
+        let abandoned = TemporaryDirectory::create(parent.path()).expect("another name");
+        let (abandoned, lock) = (abandoned.path.clone(), abandoned._lock);
+        assert!(running.path != abandoned);
         // Has no lock file, so it is not known to be abandoned.
         let other = parent.path().join("highwater-dev-data");
         fs::create_dir(&other).expect("made");
@@ -89,14 +89,9 @@ mod tests {
         let last = TemporaryDirectory::create(parent.path()).expect("a directory");
         assert!(running.path().exists() && other.exists());
         // The abandoned directory was removed, so its name is reused.
-        assert_eq!(last.path(), gone);
-        assert!(!gone.join("broker-1").exists());
+        assert_eq!(last.path(), abandoned);
+        assert!(!abandoned.join("broker-1").exists());
         last.remove();
         assert!(!last.path().exists());
     }
 }
-// RENAME all more suffix
-// RENAME all unnamed staging
-// RENAME all is_named has_prefix
-// RENAME all own user_id
-// RENAME all gone abandoned

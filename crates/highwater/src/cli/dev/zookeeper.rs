@@ -59,15 +59,15 @@ impl Zookeeper {
             ));
         }
         let jars = match jars {
-            Some(named) => has_server_jar(named)
-                .then(|| named.to_owned())
+            Some(jar_dir) => has_server_jar(jar_dir)
+                .then(|| jar_dir.to_owned())
                 .ok_or_else(|| {
-                    let message = format!("{} has no zookeeper-*.jar", named.display());
+                    let message = format!("{} has no zookeeper-*.jar", jar_dir.display());
                     let remedy = "Specify the `lib` directory of ZooKeeper 3.6 or later, or omit \
                                   --zookeeper-jars.";
                     Failure::new(FAILED, message, remedy)
                 })?,
-            None => find_or_fetch()?,
+            None => find_or_download_jars()?,
         };
         let home = directory.join("zookeeper");
         fs::create_dir_all(home.join("data"))?;
@@ -107,15 +107,15 @@ impl Zookeeper {
             if stop.is_requested() {
                 return Ok(false);
             }
-            let ended = self.process.try_wait()?.is_some();
-            if ended || Instant::now() >= deadline {
-                let how = if ended {
+            let has_exited = self.process.try_wait()?.is_some();
+            if has_exited || Instant::now() >= deadline {
+                let state = if has_exited {
                     "has exited"
                 } else {
                     "does not accept connections"
                 };
                 let remedy = format!("Its log is {}.", log.display());
-                return Err(Failure::new(FAILED, format!("ZooKeeper {how}"), remedy));
+                return Err(Failure::new(FAILED, format!("ZooKeeper {state}"), remedy));
             }
             thread::sleep(POLL_INTERVAL);
         }
@@ -150,8 +150,7 @@ fn has_server_jar(dir: &Path) -> bool {
 
 /// Returns the jar directory, downloading the jars if necessary. A binary in Cargo's target
 /// directory shares them with the tests. Otherwise they are in the user's cache directory.
-// RENAME find_or_fetch find_or_download_jars
-fn find_or_fetch() -> Result<PathBuf, Failure> {
+fn find_or_download_jars() -> Result<PathBuf, Failure> {
     let program = std::env::current_exe()?;
     let target = program.parent().and_then(Path::parent);
     let target = target.filter(|target| target.join("CACHEDIR.TAG").exists());
@@ -168,7 +167,7 @@ fn find_or_fetch() -> Result<PathBuf, Failure> {
     if dir.join("ready").exists() && has_server_jar(&jars) {
         return Ok(jars);
     }
-    fetch(&dir).map_err(|reason| {
+    download_jars(&dir).map_err(|reason| {
         let remedy = "Install Maven and give it access to Maven Central, or use --zookeeper-jars \
                       with the jars of ZooKeeper 3.6 or later.";
         Failure::new(
@@ -180,8 +179,7 @@ fn find_or_fetch() -> Result<PathBuf, Failure> {
     Ok(jars)
 }
 
-// RENAME fetch download_jars
-fn fetch(dir: &Path) -> Result<(), String> {
+fn download_jars(dir: &Path) -> Result<(), String> {
     let text = |error: io::Error| error.to_string();
     if !is_installed("mvn") {
         return Err("`mvn` is not on PATH".to_owned());
@@ -221,13 +219,9 @@ fn fetch(dir: &Path) -> Result<(), String> {
         .output()
         .map_err(text)?;
     if !fetched.status.success() {
-        let said = String::from_utf8_lossy(&fetched.stdout).into_owned();
-        let first = said.lines().find(|line| line.contains("ERROR"));
+        let output = String::from_utf8_lossy(&fetched.stdout).into_owned();
+        let first = output.lines().find(|line| line.contains("ERROR"));
         return Err(first.unwrap_or("mvn failed").to_owned());
     }
     fs::write(dir.join("ready"), "").map_err(text)
 }
-// RENAME all named jar_dir
-// RENAME all ended has_exited
-// RENAME all how state
-// RENAME all said output

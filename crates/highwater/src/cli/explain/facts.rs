@@ -6,8 +6,7 @@ use client::{EpochEnd, Loss, PartitionName, PartitionState, ReplicaLog, ReplicaP
 
 /// The collected state of a partition, from which its explanation is derived.
 #[derive(Clone, Debug)]
-// RENAME Facts PartitionSnapshot
-pub(crate) struct Facts {
+pub(crate) struct PartitionSnapshot {
     pub(crate) partition: PartitionName,
     pub(crate) state: PartitionState,
     /// The topic's `min.insync.replicas`.
@@ -18,13 +17,12 @@ pub(crate) struct Facts {
     pub(crate) adding: Vec<i32>,
     pub(crate) removing: Vec<i32>,
     /// Keyed by broker ID.
-    pub(crate) replicas: BTreeMap<i32, ReplicaFacts>,
+    pub(crate) replicas: BTreeMap<i32, ReplicaSnapshot>,
 }
 
 /// The collected state of one replica.
 #[derive(Clone, PartialEq, Eq, Debug)]
-// RENAME ReplicaFacts ReplicaSnapshot
-pub(crate) struct ReplicaFacts {
+pub(crate) struct ReplicaSnapshot {
     pub(crate) status: BrokerStatus,
     pub(crate) log: Result<ReplicaLog, ProbeError>,
     /// The problems that the broker reports for this replica. Empty if the broker does not respond
@@ -55,7 +53,7 @@ pub(crate) enum ProbeError {
     Denied(String),
 }
 
-impl Facts {
+impl PartitionSnapshot {
     /// Returns a replica's log, or `None` if it could not be queried.
     pub(crate) fn log(&self, broker: i32) -> Option<&ReplicaLog> {
         self.replicas.get(&broker)?.log.as_ref().ok()
@@ -130,8 +128,8 @@ pub(crate) mod tests {
     /// Returns a log that starts at offset 0 and has one record for each entry of `epochs`.
     pub(crate) fn log(epochs: &[i32]) -> ReplicaLog {
         let mut ends: Vec<EpochEnd> = Vec::new();
-        for (place, &epoch) in epochs.iter().enumerate() {
-            let end = i64::try_from(place + 1).expect("small");
+        for (index, &epoch) in epochs.iter().enumerate() {
+            let end = i64::try_from(index + 1).expect("small");
             match ends.last_mut() {
                 Some(last) if last.epoch == epoch => last.end = end,
                 _ => ends.push(EpochEnd { epoch, end }),
@@ -169,34 +167,34 @@ pub(crate) mod tests {
     #[test]
     fn common_prefix_matches_record_by_record_comparison() {
         let mut seed = 11_u64;
-        let mut below = |limit: usize| {
+        let mut random_below = |limit: usize| {
             seed = seed.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
             usize::try_from(seed >> 33).expect("fits") % limit
         };
         for _ in 0..500 {
             let mut logs: [Vec<i32>; 3] = [Vec::new(), Vec::new(), Vec::new()];
             for epoch in 0..8 {
-                let leader = below(3);
-                for _ in 0..below(4) {
+                let leader = random_below(3);
+                for _ in 0..random_below(4) {
                     logs[leader].push(epoch);
                 }
                 for follower in 0..3 {
-                    if follower != leader && below(2) == 0 {
+                    if follower != leader && random_below(2) == 0 {
                         // The follower truncates its divergent suffix and copies part of the rest.
                         let shared = common_length(&logs[follower], &logs[leader]);
                         let shared = usize::try_from(shared).expect("small");
                         let rest = logs[leader].len() - shared;
-                        let upto = shared + below(rest + 1);
+                        let upto = shared + random_below(rest + 1);
                         logs[follower] = logs[leader][..upto].to_vec();
                     }
                 }
             }
             for (a, b) in [(0, 1), (1, 2), (2, 0)] {
                 let (a, b) = (&logs[a], &logs[b]);
-                let reported = common_prefix(&log(a), &log(b));
+                let computed = common_prefix(&log(a), &log(b));
                 if !a.is_empty() && !b.is_empty() {
                     assert_eq!(
-                        reported.unwrap_or(0),
+                        computed.unwrap_or(0),
                         common_length(a, b),
                         "{a:?} and {b:?}"
                     );
@@ -205,6 +203,3 @@ pub(crate) mod tests {
         }
     }
 }
-// RENAME all place index
-// RENAME all below random_below
-// RENAME all reported computed

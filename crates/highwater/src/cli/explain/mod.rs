@@ -20,7 +20,7 @@ use protocol::ErrorCode;
 use super::arguments::ExplainCommand;
 use super::output::{self, Output};
 use super::{Failure, partition_names};
-use facts::{BrokerStatus, Facts, ProbeError, ReplicaFacts};
+use facts::{BrokerStatus, PartitionSnapshot, ProbeError, ReplicaSnapshot};
 
 /// Timeout for querying one replica.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(3);
@@ -43,8 +43,8 @@ pub(crate) fn run(
     let facts = collect(&name, cluster)?;
     let explanation = reasons::explain(&facts);
     match output.is_json() {
-        true => output.object(&text::json(&facts, &explanation)),
-        false => output::text(&text::text(&facts, &explanation)),
+        true => output.print_json(&text::json(&facts, &explanation)),
+        false => output::print_text(&text::text(&facts, &explanation)),
     }
 }
 
@@ -66,7 +66,7 @@ pub(crate) fn unclean_loss(
     Ok(chosen.map(|chosen| match &chosen.loss {
         Some(loss) => LossEstimate {
             records: loss.records(),
-            is_exact: loss.unknown.is_empty(),
+            is_exact: loss.unreachable_replicas.is_empty(),
         },
         None => LossEstimate {
             records: 0,
@@ -76,7 +76,7 @@ pub(crate) fn unclean_loss(
 }
 
 /// Collects the partition's metadata, and the log state of each replica from its broker.
-fn collect(name: &PartitionName, cluster: &mut Cluster) -> Result<Facts, Failure> {
+fn collect(name: &PartitionName, cluster: &mut Cluster) -> Result<PartitionSnapshot, Failure> {
     let topics = cluster.describe_topics(Some(std::slice::from_ref(&name.topic)))?;
     let mut partitions = topics.into_iter().flat_map(|topic| topic.partitions);
     let state = partitions.find(|it| it.index == name.index);
@@ -85,46 +85,45 @@ fn collect(name: &PartitionName, cluster: &mut Cluster) -> Result<Facts, Failure
     let min_in_sync = cluster.min_in_sync(&topic)?.into_values().next();
     let unclean = cluster.topic_setting(&topic, "unclean.leader.election.enable")?;
     // Continue without reassignment details if the cluster does not return them.
-    let moves = cluster.reassignments(Some(&BTreeSet::from([name.clone()])));
-    let moved = moves.unwrap_or_default().into_iter().next();
-    let members: BTreeMap<i32, RegisteredBroker> = cluster
+    let reassignments = cluster.reassignments(Some(&BTreeSet::from([name.clone()])));
+    let reassignment = reassignments.unwrap_or_default().into_iter().next();
+    let brokers: BTreeMap<i32, RegisteredBroker> = cluster
         .registered_brokers()?
         .into_iter()
-        .map(|member| (member.broker.id, member))
+        .map(|broker| (broker.broker.id, broker))
         .collect();
     let replicas = state.replicas.iter().map(|&id| {
-        let facts = replica_facts(name, &state, members.get(&id), cluster);
+        let facts = collect_replica_state(name, &state, brokers.get(&id), cluster);
         (id, facts)
     });
-    Ok(Facts {
+    Ok(PartitionSnapshot {
         partition: name.clone(),
         min_in_sync: min_in_sync.unwrap_or(1),
         unclean_enabled: unclean.values().next().is_some_and(|value| value == "true"),
-        adding: moved
+        adding: reassignment
             .as_ref()
             .map(|it| it.adding.clone())
             .unwrap_or_default(),
-        removing: moved.map(|it| it.removing).unwrap_or_default(),
+        removing: reassignment.map(|it| it.removing).unwrap_or_default(),
         replicas: replicas.collect(),
         state,
     })
 }
 
-// RENAME replica_facts collect_replica_state
-fn replica_facts(
+fn collect_replica_state(
     name: &PartitionName,
     state: &PartitionState,
-    member: Option<&RegisteredBroker>,
+    broker: Option<&RegisteredBroker>,
     cluster: &Cluster,
-) -> ReplicaFacts {
-    let Some(member) = member else {
-        return ReplicaFacts {
+) -> ReplicaSnapshot {
+    let Some(broker) = broker else {
+        return ReplicaSnapshot {
             status: BrokerStatus::Unregistered,
             log: Err(ProbeError::Unreachable("it has no address".to_owned())),
             problems: Vec::new(),
         };
     };
-    let (log, problems) = match cluster.replica_problems(&member.broker, &name.topic) {
+    let (log, problems) = match cluster.replica_problems(&broker.broker, &name.topic) {
         Ok(problems) => {
             let mut problems = problems.unwrap_or_default();
             problems.retain(|problem| problem.partition == *name);
@@ -132,14 +131,14 @@ fn replica_facts(
                 // Do not query a replica whose disk I/O is stuck, because that would block one of
                 // the broker's request threads.
                 true => Err(ProbeError::Rejected("it is stalled".to_owned())),
-                false => probe(name, state, member, cluster),
+                false => probe(name, state, broker, cluster),
             };
             (log, problems)
         }
         Err(error) => (Err(to_probe_error(&error)), Vec::new()),
     };
-    ReplicaFacts {
-        status: match member.fenced {
+    ReplicaSnapshot {
+        status: match broker.fenced {
             true => BrokerStatus::Fenced,
             false => BrokerStatus::Live,
         },
@@ -151,11 +150,11 @@ fn replica_facts(
 fn probe(
     name: &PartitionName,
     state: &PartitionState,
-    member: &RegisteredBroker,
+    broker: &RegisteredBroker,
     cluster: &Cluster,
 ) -> Result<ReplicaLog, ProbeError> {
     let timeout = cluster.timeout().min(PROBE_TIMEOUT);
-    let log = cluster.probe(&member.broker, name, state.leader_epoch, timeout);
+    let log = cluster.probe(&broker.broker, name, state.leader_epoch, timeout);
     log.map_err(|error| to_probe_error(&error))?
         .ok_or(ProbeError::NoReplica)
 }
@@ -173,7 +172,3 @@ fn to_probe_error(error: &ClientError) -> ProbeError {
         error => ProbeError::Rejected(error.to_string()),
     }
 }
-// RENAME all moves reassignments
-// RENAME all moved reassignment
-// RENAME all member broker
-// RENAME all members brokers

@@ -2,10 +2,10 @@
 
 use client::PartitionHealth;
 
-use super::facts::{Facts, ProbeError};
+use super::facts::{PartitionSnapshot, ProbeError};
 
 /// Returns the most serious condition of the partition.
-pub(super) fn verdict(facts: &Facts, health: PartitionHealth<'_>) -> &'static str {
+pub(super) fn verdict(facts: &PartitionSnapshot, health: PartitionHealth<'_>) -> &'static str {
     if health.is_offline() || health.is_under_min_in_sync() {
         return health.label();
     }
@@ -27,7 +27,7 @@ pub(super) fn verdict(facts: &Facts, health: PartitionHealth<'_>) -> &'static st
 }
 
 /// Returns a verdict if the leader fails reads or writes.
-fn leader_verdict(facts: &Facts) -> Option<&'static str> {
+fn leader_verdict(facts: &PartitionSnapshot) -> Option<&'static str> {
     let leader = facts.replicas.get(&facts.state.leader)?;
     let mut kinds = leader.problems.iter().map(|it| it.kind.as_str());
     let reported = kinds.find_map(|kind| match kind {
@@ -41,21 +41,21 @@ fn leader_verdict(facts: &Facts) -> Option<&'static str> {
 }
 
 /// Returns whether a failed query indicates a faulty replica, rather than just missing information.
-fn is_rejection(silence: &ProbeError) -> bool {
-    match silence {
+fn is_rejection(error: &ProbeError) -> bool {
+    match error {
         ProbeError::DirectoryFailed(_) | ProbeError::NoReplica | ProbeError::Rejected(_) => true,
         ProbeError::Unreachable(_) | ProbeError::Denied(_) => false,
     }
 }
 
-pub(super) fn reasons(facts: &Facts) -> impl Iterator<Item = String> {
+pub(super) fn reasons(facts: &PartitionSnapshot) -> impl Iterator<Item = String> {
     facts.replicas.iter().flat_map(|(id, replica)| {
         let problems = replica.problems.iter();
         problems.map(move |problem| format!("Replica {id}: {}.", problem.description))
     })
 }
 
-pub(super) fn advice(facts: &Facts) -> impl Iterator<Item = String> {
+pub(super) fn advice(facts: &PartitionSnapshot) -> impl Iterator<Item = String> {
     facts.replicas.iter().flat_map(|(&id, replica)| {
         let problems = replica.problems.iter();
         problems.map(move |problem| remedy(id, &problem.kind))
@@ -85,4 +85,3 @@ fn remedy(broker: i32, kind: &str) -> String {
         _ => format!("See the log of broker {broker} for the cause and the remedy."),
     }
 }
-// RENAME all silence error

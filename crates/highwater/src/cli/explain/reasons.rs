@@ -5,7 +5,7 @@
 
 use client::{PartitionHealth, ReplicaLog};
 
-use super::facts::{BrokerStatus, Facts, ProbeError, common_prefix};
+use super::facts::{BrokerStatus, PartitionSnapshot, ProbeError, common_prefix};
 use super::problems;
 use crate::cli::humanize;
 
@@ -28,7 +28,7 @@ pub(crate) struct Candidate {
     pub(crate) broker: i32,
     pub(crate) eligibility: Eligibility,
     /// The records lost if this replica is elected. `None` if no loss is known.
-    pub(crate) loss: Option<Loss>,
+    pub(crate) loss: Option<EstimatedLoss>,
 }
 
 /// A replica's eligibility for leadership, ordered from best to worst.
@@ -39,22 +39,19 @@ pub(crate) enum Eligibility {
     /// Online and in the ISR or ELR, so a clean election can choose it.
     Ready,
     /// In the ISR or ELR, but offline.
-    // RENAME OnReturn CompleteButOffline
-    OnReturn,
+    CompleteButOffline,
     /// The last leader before all replicas shut down uncleanly. The election waits for it
     /// (KIP-966).
     LastKnown,
     /// Online, but may be missing committed records.
     Unclean,
     /// Offline, and may be missing committed records.
-    // RENAME Absent IncompleteAndOffline
-    Absent,
+    IncompleteAndOffline,
 }
 
 /// The records that electing a replica would discard, estimated from the reachable logs.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-// RENAME Loss EstimatedLoss
-pub(crate) struct Loss {
+pub(crate) struct EstimatedLoss {
     /// The lost offset range, `from..to`. It refers to the log that has the most records missing
     /// from the candidate.
     pub(crate) from: i64,
@@ -69,11 +66,10 @@ pub(crate) struct Loss {
     pub(crate) after: Option<i64>,
     pub(crate) until: Option<i64>,
     /// ISR or ELR members that are unreachable and may have more records.
-    // RENAME unknown unreachable_replicas
-    pub(crate) unknown: Vec<i32>,
+    pub(crate) unreachable_replicas: Vec<i32>,
 }
 
-impl Loss {
+impl EstimatedLoss {
     /// Returns the number of offsets that are known to be lost.
     pub(crate) fn records(&self) -> i64 {
         (self.to - self.from).max(0)
@@ -81,18 +77,18 @@ impl Loss {
 
     /// Returns whether there is neither a known nor a possible loss.
     pub(crate) fn is_none(&self) -> bool {
-        self.records() == 0 && self.unknown.is_empty()
+        self.records() == 0 && self.unreachable_replicas.is_empty()
     }
 }
 
-pub(crate) fn explain(facts: &Facts) -> Explanation {
+pub(crate) fn explain(facts: &PartitionSnapshot) -> Explanation {
     let health = PartitionHealth {
         partition: &facts.state,
         min_in_sync: facts.min_in_sync,
     };
     let mut reasons = Vec::new();
     if health.is_offline() {
-        reasons.push(why_offline(facts));
+        reasons.push(explain_offline(facts));
     } else if health.is_under_min_in_sync() {
         reasons.push(format!(
             "Writes with acks=all are refused: {} in sync, min.insync.replicas={} asks for {}.",
@@ -103,7 +99,7 @@ pub(crate) fn explain(facts: &Facts) -> Explanation {
     }
     let out_of_sync = facts.state.replicas.iter();
     let out_of_sync = out_of_sync.filter(|id| !facts.state.in_sync.contains(id));
-    reasons.extend(out_of_sync.map(|&id| why_not_in_sync(facts, id)));
+    reasons.extend(out_of_sync.map(|&id| explain_out_of_sync(facts, id)));
     let in_sync_but_silent = facts
         .state
         .in_sync
@@ -115,10 +111,10 @@ pub(crate) fn explain(facts: &Facts) -> Explanation {
         .state
         .replicas
         .iter()
-        .map(|&id| candidate(facts, id))
+        .map(|&id| evaluate_candidate(facts, id))
         .collect();
     candidates.sort_by_key(|it| {
-        let lost = it.loss.as_ref().map_or(0, Loss::records);
+        let lost = it.loss.as_ref().map_or(0, EstimatedLoss::records);
         (it.eligibility, lost)
     });
     let mut advice = advice(facts, health, &candidates);
@@ -140,14 +136,13 @@ fn replicas_are(ids: &[i32]) -> String {
 }
 
 /// Explains why the partition has no leader.
-// RENAME why_offline explain_offline
-fn why_offline(facts: &Facts) -> String {
+fn explain_offline(facts: &PartitionSnapshot) -> String {
     let state = &facts.state;
     let complete = match state.in_sync.is_empty() {
         false => &state.in_sync,
         true => &state.eligible,
     };
-    let what = match state.in_sync.is_empty() {
+    let label = match state.in_sync.is_empty() {
         false => "in sync",
         true => "eligible",
     };
@@ -163,11 +158,11 @@ fn why_offline(facts: &Facts) -> String {
     }
     let down: Vec<String> = complete
         .iter()
-        .map(|&id| format!("{id} ({})", status_of(facts, id)))
+        .map(|&id| format!("{id} ({})", describe_status(facts, id)))
         .collect();
     format!(
         "No replica leads: every complete replica is down. {}: {}.",
-        capitalized(what),
+        capitalized(label),
         down.join(", ")
     )
 }
@@ -181,8 +176,7 @@ fn capitalized(text: &str) -> String {
 }
 
 /// Describes the state of a replica's broker or log directory in a short phrase.
-// RENAME status_of describe_status
-fn status_of(facts: &Facts, broker: i32) -> String {
+fn describe_status(facts: &PartitionSnapshot, broker: i32) -> String {
     let Some(replica) = facts.replicas.get(&broker) else {
         return "nothing is known of it".to_owned();
     };
@@ -215,9 +209,7 @@ fn status_of(facts: &Facts, broker: i32) -> String {
 }
 
 /// Explains why a replica is outside the ISR.
-// RENAME why_not_in_sync explain_out_of_sync
-// RENAME local of sentence
-fn why_not_in_sync(facts: &Facts, broker: i32) -> String {
+fn explain_out_of_sync(facts: &PartitionSnapshot, broker: i32) -> String {
     let eligible = match facts.state.eligible.contains(&broker) {
         true => {
             " It is eligible: it has all that is committed, and may lead when nobody in sync is \
@@ -225,33 +217,35 @@ fn why_not_in_sync(facts: &Facts, broker: i32) -> String {
         }
         false => "",
     };
-    let of = |reason: String| format!("Replica {broker} is not in sync: {reason}.{eligible}");
+    let sentence = |reason: String| format!("Replica {broker} is not in sync: {reason}.{eligible}");
     let being_added = facts.adding.contains(&broker);
     let Some(replica) = facts.replicas.get(&broker) else {
-        return of("nothing is known of it".to_owned());
+        return sentence("nothing is known of it".to_owned());
     };
-    let unwell = replica.status != BrokerStatus::Live || facts.state.offline.contains(&broker);
+    let is_unavailable =
+        replica.status != BrokerStatus::Live || facts.state.offline.contains(&broker);
     match &replica.log {
-        _ if unwell => of(status_of(facts, broker)),
+        _ if is_unavailable => sentence(describe_status(facts, broker)),
         Err(ProbeError::Unreachable(_) | ProbeError::DirectoryFailed(_)) => {
-            of(status_of(facts, broker))
+            sentence(describe_status(facts, broker))
         }
-        _ if !facts.problems(broker).is_empty() => of("its broker reports a problem".to_owned()),
+        _ if !facts.problems(broker).is_empty() => {
+            sentence("its broker reports a problem".to_owned())
+        }
         Err(ProbeError::NoReplica) if being_added => {
-            of("a reassignment adds it, and it has not begun to copy".to_owned())
+            sentence("a reassignment adds it, and it has not begun to copy".to_owned())
         }
-        Err(ProbeError::NoReplica) => of("its broker keeps no log of it yet".to_owned()),
+        Err(ProbeError::NoReplica) => sentence("its broker keeps no log of it yet".to_owned()),
         Err(ProbeError::Rejected(reason) | ProbeError::Denied(reason)) => {
-            of(format!("its broker does not say what it has: {reason}"))
+            sentence(format!("its broker does not say what it has: {reason}"))
         }
-        Ok(log) => of(why_behind(facts, log, being_added)),
+        Ok(log) => sentence(explain_lag(facts, log, being_added)),
     }
 }
 
 /// Explains why a replica on a live broker is outside the ISR, by comparing its log with the
 /// leader's.
-// RENAME why_behind explain_lag
-fn why_behind(facts: &Facts, log: &ReplicaLog, being_added: bool) -> String {
+fn explain_lag(facts: &PartitionSnapshot, log: &ReplicaLog, being_added: bool) -> String {
     let Some(leader) = facts.log(facts.state.leader) else {
         return match facts.state.leader {
             ..0 => "there is no leader to follow".to_owned(),
@@ -274,11 +268,11 @@ fn why_behind(facts: &Facts, log: &ReplicaLog, being_added: bool) -> String {
             "a reassignment adds it; it is at offset {} of {}, {} to copy",
             log.end,
             leader.end,
-            records(lag)
+            format_record_count(lag)
         ),
         (lag, false) => format!(
             "it is {} behind, at offset {} of {}; it joins again when it has caught up",
-            records(lag),
+            format_record_count(lag),
             log.end,
             leader.end
         ),
@@ -286,125 +280,141 @@ fn why_behind(facts: &Facts, log: &ReplicaLog, being_added: bool) -> String {
 }
 
 /// Describes an ISR member whose log cannot be queried, and which may soon leave the ISR.
-fn unresponsive_isr_member(facts: &Facts, broker: i32) -> Option<String> {
+fn unresponsive_isr_member(facts: &PartitionSnapshot, broker: i32) -> Option<String> {
     let replica = facts.replicas.get(&broker)?;
     let reason = match replica.log.as_ref().err()? {
-        ProbeError::Unreachable(_) | ProbeError::DirectoryFailed(_) => status_of(facts, broker),
+        ProbeError::Unreachable(_) | ProbeError::DirectoryFailed(_) => {
+            describe_status(facts, broker)
+        }
         ProbeError::NoReplica => "its broker has no log for it".to_owned(),
         ProbeError::Rejected(reason) => format!("it rejects requests: {reason}"),
         ProbeError::Denied(reason) => format!("its state is unknown: {reason}"),
     };
-    let is_led = facts.state.leader >= 0;
-    is_led.then(|| format!("Replica {broker} counts as in sync, but {reason}."))
+    let has_leader = facts.state.leader >= 0;
+    has_leader.then(|| format!("Replica {broker} counts as in sync, but {reason}."))
 }
 
-// RENAME records format_record_count
-pub(crate) fn records(count: i64) -> String {
+pub(crate) fn format_record_count(count: i64) -> String {
     humanize::count(usize::try_from(count).unwrap_or(0), "record")
 }
 
-// RENAME candidate evaluate_candidate
-fn candidate(facts: &Facts, broker: i32) -> Candidate {
+fn evaluate_candidate(facts: &PartitionSnapshot, broker: i32) -> Candidate {
     let state = &facts.state;
     let up = facts.is_up(broker);
     let nobody_complete = state.in_sync.is_empty() && state.eligible.is_empty();
-    let claim = if state.leader == broker {
+    let eligibility = if state.leader == broker {
         Eligibility::Leader
     } else if facts.is_complete(broker) {
         if up {
             Eligibility::Ready
         } else {
-            Eligibility::OnReturn
+            Eligibility::CompleteButOffline
         }
     } else if nobody_complete && state.last_known_eligible == [broker] {
         Eligibility::LastKnown
     } else if up {
         Eligibility::Unclean
     } else {
-        Eligibility::Absent
+        Eligibility::IncompleteAndOffline
     };
-    let loss = match claim {
-        Eligibility::Leader | Eligibility::Ready | Eligibility::OnReturn => None,
-        Eligibility::LastKnown | Eligibility::Unclean | Eligibility::Absent => loss(facts, broker),
+    let loss = match eligibility {
+        Eligibility::Leader | Eligibility::Ready | Eligibility::CompleteButOffline => None,
+        Eligibility::LastKnown | Eligibility::Unclean | Eligibility::IncompleteAndOffline => {
+            estimate_loss(facts, broker)
+        }
     };
     Candidate {
         broker,
-        eligibility: claim,
+        eligibility,
         loss,
     }
 }
 
 /// Estimates the loss from electing `broker`. Returns `None` if its log is unknown or nothing would
 /// be lost.
-// RENAME loss estimate_loss
-fn loss(facts: &Facts, broker: i32) -> Option<Loss> {
-    let mine = facts.log(broker)?;
+fn estimate_loss(facts: &PartitionSnapshot, broker: i32) -> Option<EstimatedLoss> {
+    let candidate_log = facts.log(broker)?;
     let others = || {
         let logs = facts.replicas.keys().filter(|id| **id != broker);
         logs.filter_map(|&id| Some((id, facts.log(id)?)))
     };
-    let same = |log: &ReplicaLog| common_prefix(mine, log).unwrap_or(mine.start.min(log.start));
-    let lacking = |log: &ReplicaLog| (log.end - same(log)).max(0);
-    let mut loss = Loss {
-        from: mine.end,
-        to: mine.end,
-        ..Loss::default()
+    let common_end = |log: &ReplicaLog| {
+        common_prefix(candidate_log, log).unwrap_or(candidate_log.start.min(log.start))
     };
-    if let Some((id, most)) = others().max_by_key(|(_, log)| lacking(log))
-        && lacking(most) > 0
+    let lacking = |log: &ReplicaLog| (log.end - common_end(log)).max(0);
+    let mut loss = EstimatedLoss {
+        from: candidate_log.end,
+        to: candidate_log.end,
+        ..EstimatedLoss::default()
+    };
+    if let Some((id, longest)) = others().max_by_key(|(_, log)| lacking(log))
+        && lacking(longest) > 0
     {
-        loss.from = same(most);
-        loss.to = most.end;
+        loss.from = common_end(longest);
+        loss.to = longest.end;
         loss.held_by = Some(id);
-        loss.bytes = estimate_lost_bytes(mine, most, loss.from);
+        loss.bytes = estimate_lost_bytes(candidate_log, longest, loss.from);
         // If the candidate's log is a prefix of the longer log, the lost records are newer than the
         // candidate's newest record.
-        loss.after = mine.max_timestamp.filter(|_| loss.from == mine.end);
-        loss.until = most.max_timestamp;
+        loss.after = candidate_log
+            .max_timestamp
+            .filter(|_| loss.from == candidate_log.end);
+        loss.until = longest.max_timestamp;
     }
     let committed = others().map(|(_, log)| {
-        let known = log.high_watermark.unwrap_or(0).min(log.end);
-        (known - same(log)).max(0)
+        let high_watermark = log.high_watermark.unwrap_or(0).min(log.end);
+        (high_watermark - common_end(log)).max(0)
     });
     loss.committed = committed.max().unwrap_or(0).min(loss.records());
     let complete = facts.replicas.keys().copied();
     let complete = complete
         .filter(|&id| facts.is_complete(id) || facts.state.last_known_eligible.contains(&id));
-    let silent = complete.filter(|&id| id != broker && facts.log(id).is_none());
-    loss.unknown = silent.collect();
+    let unreachable = complete.filter(|&id| id != broker && facts.log(id).is_none());
+    loss.unreachable_replicas = unreachable.collect();
     (!loss.is_none()).then_some(loss)
 }
 
 /// Estimates the size of `other` from offset `from` to its end. Uses the size difference if both
 /// logs start at the same offset and `candidate_log` is a prefix of `other`, and the average record
 /// size otherwise.
-fn estimate_lost_bytes(mine: &ReplicaLog, other: &ReplicaLog, from: i64) -> Option<u64> {
-    let theirs = other.size_bytes?;
-    if mine.start == other.start
-        && mine.end == from
-        && let Some(more) = mine.size_bytes.and_then(|mine| theirs.checked_sub(mine))
+fn estimate_lost_bytes(candidate_log: &ReplicaLog, other: &ReplicaLog, from: i64) -> Option<u64> {
+    let other_size = other.size_bytes?;
+    if candidate_log.start == other.start
+        && candidate_log.end == from
+        && let Some(difference) = candidate_log
+            .size_bytes
+            .and_then(|candidate_log| other_size.checked_sub(candidate_log))
     {
-        return Some(more);
+        return Some(difference);
     }
     let part = |offsets: i64| u128::try_from(offsets.max(0)).unwrap_or(0);
     let all = part(other.end - other.start);
-    let bytes = (u128::from(theirs) * part(other.end - from)).checked_div(all)?;
+    let bytes = (u128::from(other_size) * part(other.end - from)).checked_div(all)?;
     u64::try_from(bytes).ok()
 }
 
 /// Returns the suggested actions, best first.
-// RENAME local of with_eligibility
-fn advice(facts: &Facts, health: PartitionHealth<'_>, candidates: &[Candidate]) -> Vec<String> {
+fn advice(
+    facts: &PartitionSnapshot,
+    health: PartitionHealth<'_>,
+    candidates: &[Candidate],
+) -> Vec<String> {
     let state = &facts.state;
     let mut advice = Vec::new();
-    let of = |claim: Eligibility| candidates.iter().filter(move |it| it.eligibility == claim);
+    let with_eligibility = |eligibility: Eligibility| {
+        candidates
+            .iter()
+            .filter(move |it| it.eligibility == eligibility)
+    };
     if health.is_offline() {
-        let back: Vec<i32> = of(Eligibility::OnReturn).map(|it| it.broker).collect();
-        if !back.is_empty() {
+        let offline_complete: Vec<i32> = with_eligibility(Eligibility::CompleteButOffline)
+            .map(|it| it.broker)
+            .collect();
+        if !offline_complete.is_empty() {
             advice.push(format!(
                 "Bring broker {} back: {}, and nothing acknowledged is lost.",
-                alternatives(&back),
-                if back.len() == 1 {
+                format_alternatives(&offline_complete),
+                if offline_complete.len() == 1 {
                     "it leads at once"
                 } else {
                     "the first that returns leads at once"
@@ -451,26 +461,31 @@ fn advice(facts: &Facts, health: PartitionHealth<'_>, candidates: &[Candidate]) 
 
 /// Predicts the winner of an unclean election: the last known leader if it is online, and otherwise
 /// the first online replica.
-// RENAME local of find_candidate
 pub(crate) fn predicted_leader<'a>(
-    facts: &Facts,
+    facts: &PartitionSnapshot,
     candidates: &'a [Candidate],
 ) -> Option<&'a Candidate> {
-    let of = |id: i32| candidates.iter().find(|it| it.broker == id);
+    let find_candidate = |id: i32| candidates.iter().find(|it| it.broker == id);
     let last = candidates
         .iter()
         .find(|it| it.eligibility == Eligibility::LastKnown);
     let up = facts.state.replicas.iter().find(|id| facts.is_up(**id));
     last.filter(|it| facts.is_up(it.broker))
-        .or_else(|| of(*up?))
+        .or_else(|| find_candidate(*up?))
 }
 
-fn unclean_election_advice(facts: &Facts, chosen: &Candidate, candidates: &[Candidate]) -> String {
+fn unclean_election_advice(
+    facts: &PartitionSnapshot,
+    chosen: &Candidate,
+    candidates: &[Candidate],
+) -> String {
     let option = match &chosen.loss {
-        Some(loss) if loss.unknown.is_empty() => format!("--loss-max {}", loss.records()),
+        Some(loss) if loss.unreachable_replicas.is_empty() => {
+            format!("--loss-max {}", loss.records())
+        }
         Some(_) | None => "--accept-loss".to_owned(),
     };
-    let lost = |it: &Candidate| it.loss.as_ref().map_or(0, Loss::records);
+    let lost = |it: &Candidate| it.loss.as_ref().map_or(0, EstimatedLoss::records);
     let better = candidates
         .iter()
         .filter(|it| facts.is_up(it.broker) && lost(it) < lost(chosen))
@@ -489,20 +504,7 @@ fn unclean_election_advice(facts: &Facts, chosen: &Candidate, candidates: &[Cand
 }
 
 /// Formats IDs as `1 or 2`.
-// RENAME alternatives format_alternatives
-fn alternatives(ids: &[i32]) -> String {
+fn format_alternatives(ids: &[i32]) -> String {
     let ids: Vec<String> = ids.iter().map(ToString::to_string).collect();
     ids.join(" or ")
 }
-// RENAME all what label
-// RENAME all unwell is_unavailable
-// RENAME all is_led has_leader
-// RENAME all claim eligibility
-// RENAME all mine candidate_log
-// RENAME all theirs other_size
-// RENAME all most longest
-// RENAME all known high_watermark
-// RENAME all same common_end
-// RENAME all silent unreachable
-// RENAME all back offline_complete
-// RENAME all more difference

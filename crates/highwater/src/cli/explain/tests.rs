@@ -5,8 +5,10 @@ use std::collections::BTreeMap;
 use client::{PartitionName, PartitionState, ReplicaLog, ReplicaProblem};
 
 use super::facts::tests::log;
-use super::facts::{BrokerStatus, Facts, ProbeError, ReplicaFacts};
-use super::reasons::{Candidate, Eligibility, Explanation, Loss, explain, predicted_leader};
+use super::facts::{BrokerStatus, PartitionSnapshot, ProbeError, ReplicaSnapshot};
+use super::reasons::{
+    Candidate, Eligibility, EstimatedLoss, Explanation, explain, predicted_leader,
+};
 use super::text;
 
 /// A truncation as a broker reports it.
@@ -17,7 +19,7 @@ const LOSS_LINE: &str = "at.ms=1000 partition=orders-3 topic.id=AAAAAAAAAAAAAAAA
 
 /// Returns a partition with replicas on brokers 1, 2 and 3. A broker without a log is fenced and
 /// unreachable.
-fn facts(leader: i32, in_sync: &[i32], logs: [Option<ReplicaLog>; 3]) -> Facts {
+fn facts(leader: i32, in_sync: &[i32], logs: [Option<ReplicaLog>; 3]) -> PartitionSnapshot {
     let mut replicas = BTreeMap::new();
     let mut offline = Vec::new();
     for (id, log) in (1..).zip(logs) {
@@ -32,14 +34,14 @@ fn facts(leader: i32, in_sync: &[i32], logs: [Option<ReplicaLog>; 3]) -> Facts {
         let problems = Vec::new();
         replicas.insert(
             id,
-            ReplicaFacts {
+            ReplicaSnapshot {
                 status,
                 log,
                 problems,
             },
         );
     }
-    Facts {
+    PartitionSnapshot {
         partition: PartitionName {
             topic: "orders".to_owned(),
             index: 3,
@@ -67,26 +69,27 @@ fn eligibilities(explanation: &Explanation) -> Vec<(i32, Eligibility)> {
     candidates.map(|it| (it.broker, it.eligibility)).collect()
 }
 
-fn loss_of(explanation: &Explanation, broker: i32) -> Loss {
+fn loss_of(explanation: &Explanation, broker: i32) -> EstimatedLoss {
     let mut candidates = explanation.candidates.iter();
-    let of = candidates.find(|it| it.broker == broker);
-    of.and_then(|it| it.loss.clone())
+    let candidate = candidates.find(|it| it.broker == broker);
+    candidate
+        .and_then(|it| it.loss.clone())
         .expect("it loses something")
 }
 
 #[test]
 fn healthy_partition_lists_only_candidates() {
     let all = || Some(log(&[5, 5, 7]));
-    let explained = explain(&facts(1, &[1, 2, 3], [all(), all(), all()]));
-    assert_eq!(explained.verdict, "good");
-    assert_eq!(explained.reasons, [""; 0]);
-    assert_eq!(explained.advice, [""; 0]);
+    let explanation = explain(&facts(1, &[1, 2, 3], [all(), all(), all()]));
+    assert_eq!(explanation.verdict, "good");
+    assert_eq!(explanation.reasons, [""; 0]);
+    assert_eq!(explanation.advice, [""; 0]);
     let expected = [
         (1, Eligibility::Leader),
         (2, Eligibility::Ready),
         (3, Eligibility::Ready),
     ];
-    assert_eq!(eligibilities(&explained), expected);
+    assert_eq!(eligibilities(&explanation), expected);
 }
 
 #[test]
@@ -96,16 +99,16 @@ fn lagging_replica_reports_lag_and_potential_loss() {
         Some(log(&[5, 5, 7, 7])),
         Some(log(&[5])),
     ];
-    let explained = explain(&facts(1, &[1, 2], logs));
-    assert_eq!(explained.verdict, "under-replicated");
+    let explanation = explain(&facts(1, &[1, 2], logs));
+    assert_eq!(explanation.verdict, "under-replicated");
     assert_eq!(
-        explained.reasons,
+        explanation.reasons,
         [
             "Replica 3 is not in sync: it is 3 records behind, at offset 1 of 4; it joins again \
              when it has caught up."
         ]
     );
-    let loss = loss_of(&explained, 3);
+    let loss = loss_of(&explanation, 3);
     assert_eq!((loss.from, loss.to, loss.bytes), (1, 4, Some(300)));
 }
 
@@ -116,46 +119,46 @@ fn divergent_replica_reports_truncation_offset() {
         Some(log(&[5, 7, 7, 7])),
         Some(log(&[5, 7, 7, 7])),
     ];
-    let explained = explain(&facts(2, &[2, 3], logs));
+    let explanation = explain(&facts(2, &[2, 3], logs));
     assert_eq!(
-        explained.reasons,
+        explanation.reasons,
         [
             "Replica 1 is not in sync: its log differs from the leader's from offset 1 on, and is \
              cut there when it follows."
         ]
     );
     // Its two divergent records do not compensate for the three that it lacks.
-    assert_eq!(loss_of(&explained, 1).records(), 3);
+    assert_eq!(loss_of(&explanation, 1).records(), 3);
 }
 
 #[test]
 fn dead_broker_is_reported_with_advice_to_restart_it() {
     let logs = [Some(log(&[5, 5])), Some(log(&[5, 5])), None];
     let mut facts = facts(1, &[1, 2], logs);
-    let explained = explain(&facts);
+    let explanation = explain(&facts);
     assert_eq!(
-        explained.reasons,
+        explanation.reasons,
         [
             "Replica 3 is not in sync: fenced, and its address does not answer: nobody listens \
              there."
         ]
     );
-    assert!(explained.advice[0].starts_with("Bring broker 3 back"));
+    assert!(explanation.advice[0].starts_with("Bring broker 3 back"));
     facts.state.eligible = vec![3];
-    let explained = explain(&facts);
+    let explanation = explain(&facts);
     assert!(
-        explained.reasons[0].contains("It is eligible"),
-        "{explained:?}"
+        explanation.reasons[0].contains("It is eligible"),
+        "{explanation:?}"
     );
-    assert!(eligibilities(&explained).contains(&(3, Eligibility::OnReturn)));
+    assert!(eligibilities(&explanation).contains(&(3, Eligibility::CompleteButOffline)));
 }
 
 #[test]
 fn under_min_isr_reports_rejected_writes() {
-    let explained = explain(&facts(1, &[1], [Some(log(&[5])), None, None]));
-    assert_eq!(explained.verdict, "under min ISR");
+    let explanation = explain(&facts(1, &[1], [Some(log(&[5])), None, None]));
+    assert_eq!(explanation.verdict, "under min ISR");
     assert_eq!(
-        explained.reasons[0],
+        explanation.reasons[0],
         "Writes with acks=all are refused: only replica 1 is in sync, min.insync.replicas=2 asks \
          for 2."
     );
@@ -170,23 +173,23 @@ fn leaderless_partition_reports_known_and_unknown_loss() {
     first.max_timestamp = Some(1000);
     let mut facts = facts(-1, &[], [Some(first), None, Some(third)]);
     facts.state.eligible = vec![2];
-    let explained = explain(&facts);
-    assert_eq!(explained.verdict, "offline");
+    let explanation = explain(&facts);
+    assert_eq!(explanation.verdict, "offline");
     assert_eq!(
-        explained.reasons[0],
+        explanation.reasons[0],
         "No replica leads: every complete replica is down. Eligible: 2 (fenced, and its address \
          does not answer: nobody listens there)."
     );
     let expected = [
-        (2, Eligibility::OnReturn),
+        (2, Eligibility::CompleteButOffline),
         (3, Eligibility::Unclean),
         (1, Eligibility::Unclean),
     ];
-    assert_eq!(eligibilities(&explained), expected);
-    let loss = loss_of(&explained, 1);
+    assert_eq!(eligibilities(&explanation), expected);
+    let loss = loss_of(&explanation, 1);
     assert_eq!(
         loss,
-        Loss {
+        EstimatedLoss {
             from: 1,
             to: 4,
             held_by: Some(3),
@@ -194,18 +197,18 @@ fn leaderless_partition_reports_known_and_unknown_loss() {
             bytes: Some(300),
             after: Some(1000),
             until: Some(2000),
-            unknown: vec![2],
+            unreachable_replicas: vec![2],
         }
     );
     assert_eq!(
-        explained.advice[0],
+        explanation.advice[0],
         "Bring broker 2 back: it leads at once, and nothing acknowledged is lost."
     );
-    assert!(explained.advice[1].contains("orders-3 --type unclean --accept-loss"));
+    assert!(explanation.advice[1].contains("orders-3 --type unclean --accept-loss"));
     // The controller elects the first online replica, although broker 3 has more records.
-    assert!(explained.advice[1].contains("Broker 3 would lose less: stop broker 1 first."));
+    assert!(explanation.advice[1].contains("Broker 3 would lose less: stop broker 1 first."));
     assert_eq!(
-        predicted_leader(&facts, &explained.candidates).map(|it| it.broker),
+        predicted_leader(&facts, &explanation.candidates).map(|it| it.broker),
         Some(1)
     );
 }
@@ -214,13 +217,13 @@ fn leaderless_partition_reports_known_and_unknown_loss() {
 fn last_known_leader_is_first_candidate_after_unclean_shutdown() {
     let mut facts = facts(-1, &[], [Some(log(&[5])), Some(log(&[5, 5])), None]);
     facts.state.last_known_eligible = vec![2];
-    let explained = explain(&facts);
-    assert_eq!(eligibilities(&explained)[0], (2, Eligibility::LastKnown));
+    let explanation = explain(&facts);
+    assert_eq!(eligibilities(&explanation)[0], (2, Eligibility::LastKnown));
     assert_eq!(
-        predicted_leader(&facts, &explained.candidates).map(|it| it.broker),
+        predicted_leader(&facts, &explanation.candidates).map(|it| it.broker),
         Some(2)
     );
-    assert!(explained.reasons[0].contains("all replicas stopped uncleanly"));
+    assert!(explanation.reasons[0].contains("all replicas stopped uncleanly"));
 }
 
 #[test]
@@ -230,9 +233,9 @@ fn text_output_has_all_sections_in_order() {
     let mut leader = log(&[5, 5, 7]);
     leader.high_watermark = Some(3);
     let facts = facts(2, &[2], [Some(behind), Some(leader), None]);
-    let shown = text::text(&facts, &explain(&facts));
+    let output = text::text(&facts, &explain(&facts));
     assert_eq!(
-        shown,
+        output,
         "orders-3: under min ISR\n\
          leader 2, epoch 7, in sync 2; min.insync.replicas=2, \
          unclean.leader.election.enable=false\n\n\
@@ -292,12 +295,12 @@ fn recorded_losses_are_listed_newest_first() {
         with(&unexplained),
     ];
     let facts = facts(1, &[1, 2, 3], logs);
-    let shown = text::text(&facts, &explain(&facts));
-    let (_, shown) = shown
+    let output = text::text(&facts, &explain(&facts));
+    let (_, output) = output
         .split_once("lost records\n")
         .expect("a section on lost records");
     assert_eq!(
-        shown,
+        output,
         "  offsets 50 to 99 of broker 3 (50 records, 3.4 KB, all committed), with timestamps \
          1970-01-01T00:00:00.000Z to 1970-01-01T00:00:00.999Z: broker 2 became leader without \
          them in epoch 7, without a known unclean election; truncated at \
@@ -319,17 +322,17 @@ fn recorded_losses_are_listed_newest_first() {
 #[test]
 fn estimated_loss_equals_distance_to_longest_log() {
     let mut seed = 5_u64;
-    let mut below = |limit: usize| {
+    let mut random_below = |limit: usize| {
         seed = seed.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
         usize::try_from(seed >> 33).expect("fits") % limit
     };
     for _ in 0..300 {
-        let mut whole: Vec<i32> = Vec::new();
+        let mut full_log: Vec<i32> = Vec::new();
         for epoch in 0..4 {
-            whole.extend(std::iter::repeat_n(epoch, below(4)));
+            full_log.extend(std::iter::repeat_n(epoch, random_below(4)));
         }
-        let mut part = || whole[..=below(whole.len().max(1))].to_vec();
-        if whole.is_empty() {
+        let mut part = || full_log[..=random_below(full_log.len().max(1))].to_vec();
+        if full_log.is_empty() {
             continue;
         }
         let logs = [part(), part(), part()];
@@ -340,19 +343,19 @@ fn estimated_loss_equals_distance_to_longest_log() {
         let longest = lengths.iter().copied().max().expect("three");
         let facts = facts(-1, &[], logs.map(|epochs| Some(log(&epochs))));
         for Candidate { broker, loss, .. } in explain(&facts).candidates {
-            let mine = lengths[usize::try_from(broker - 1).expect("small")];
+            let length = lengths[usize::try_from(broker - 1).expect("small")];
             let lost = loss.map_or(0, |loss| {
-                assert_eq!((loss.from, loss.to), (mine, longest));
+                assert_eq!((loss.from, loss.to), (length, longest));
                 loss.records()
             });
-            assert_eq!(lost, longest - mine);
+            assert_eq!(lost, longest - length);
         }
     }
 }
 
 /// Returns a partition with three identical replicas, where broker 1 reports `problem` (in wire
 /// format).
-fn with_problem(leader: i32, in_sync: &[i32], problem: &str) -> Facts {
+fn with_problem(leader: i32, in_sync: &[i32], problem: &str) -> PartitionSnapshot {
     let mut facts = facts(leader, in_sync, [1, 2, 3].map(|_| Some(log(&[5, 7]))));
     let replica = facts.replicas.get_mut(&1).expect("a replica");
     let problem = ReplicaProblem::parse("orders", problem);
@@ -362,18 +365,18 @@ fn with_problem(leader: i32, in_sync: &[i32], problem: &str) -> Facts {
 
 #[test]
 fn leader_with_full_disk_is_reported() {
-    let explained = explain(&with_problem(1, &[1, 2, 3], "3 disk_full its disk is full"));
-    assert_eq!(explained.verdict, "disk full");
-    assert_eq!(explained.reasons, ["Replica 1: its disk is full."]);
-    assert!(explained.advice[0].starts_with("Free space on broker 1"));
+    let explanation = explain(&with_problem(1, &[1, 2, 3], "3 disk_full its disk is full"));
+    assert_eq!(explanation.verdict, "disk full");
+    assert_eq!(explanation.reasons, ["Replica 1: its disk is full."]);
+    assert!(explanation.advice[0].starts_with("Free space on broker 1"));
 }
 
 #[test]
 fn follower_problem_or_unknown_problem_kind_gives_degraded_verdict() {
     for (leader, problem) in [(2, "3 corrupt offsets"), (1, "3 future_kind text")] {
-        let explained = explain(&with_problem(leader, &[1, 2, 3], problem));
-        assert_eq!(explained.verdict, "degraded");
-        assert!(!format!("{:?}", explained.advice).contains("elect-leaders"));
+        let explanation = explain(&with_problem(leader, &[1, 2, 3], problem));
+        assert_eq!(explanation.verdict, "degraded");
+        assert!(!format!("{:?}", explanation.advice).contains("elect-leaders"));
     }
 }
 
@@ -387,8 +390,8 @@ fn withdrawn_replica_is_not_blamed_on_a_failed_directory_or_broker() {
         assert!(text.starts_with("orders-3: under-replicated"), "{text}");
         assert!(text.contains("its broker has withdrawn it"), "{text}");
         assert_eq!(text.contains("its disk is full"), !problem.is_empty());
-        for wrong in ["directory is offline", "is down", "Bring broker"] {
-            assert!(!text.contains(wrong), "{text}");
+        for unexpected in ["directory is offline", "is down", "Bring broker"] {
+            assert!(!text.contains(unexpected), "{text}");
         }
     }
 }
@@ -396,24 +399,19 @@ fn withdrawn_replica_is_not_blamed_on_a_failed_directory_or_broker() {
 #[test]
 fn verdict_reflects_why_leader_cannot_be_queried() {
     let reason = || "the cause".to_owned();
-    for (silence, verdict) in [
+    for (error, verdict) in [
         (ProbeError::Rejected(reason()), "rejects requests"),
         (ProbeError::DirectoryFailed(reason()), "rejects requests"),
         (ProbeError::Denied(reason()), "unknown"),
         (ProbeError::Unreachable(reason()), "unknown"),
     ] {
         let mut facts = with_problem(1, &[1, 2, 3], "");
-        facts.replicas.get_mut(&1).expect("a replica").log = Err(silence);
-        let explained = explain(&facts);
-        assert_eq!(explained.verdict, verdict);
-        assert!(explained.reasons[0].contains("the cause"), "{explained:?}");
+        facts.replicas.get_mut(&1).expect("a replica").log = Err(error);
+        let explanation = explain(&facts);
+        assert_eq!(explanation.verdict, verdict);
+        assert!(
+            explanation.reasons[0].contains("the cause"),
+            "{explanation:?}"
+        );
     }
 }
-// RENAME all of candidate
-// RENAME all shown output
-// RENAME all whole full_log
-// RENAME all mine length
-// RENAME all wrong unexpected
-// RENAME all silence error
-// RENAME all below random_below
-// RENAME all explained explanation

@@ -3,11 +3,11 @@
 use client::Loss as RecordedLoss;
 use serde_json::{Value, json};
 
-use super::facts::{BrokerStatus, Facts, ProbeError, ReplicaFacts};
-use super::reasons::{Candidate, Eligibility, Explanation, Loss, records};
+use super::facts::{BrokerStatus, PartitionSnapshot, ProbeError, ReplicaSnapshot};
+use super::reasons::{Candidate, Eligibility, EstimatedLoss, Explanation, format_record_count};
 use crate::cli::{humanize, output};
 
-pub(crate) fn text(facts: &Facts, explanation: &Explanation) -> String {
+pub(crate) fn text(facts: &PartitionSnapshot, explanation: &Explanation) -> String {
     let state = &facts.state;
     let leader = match state.leader {
         ..0 => "no leader".to_owned(),
@@ -27,7 +27,7 @@ pub(crate) fn text(facts: &Facts, explanation: &Explanation) -> String {
         facts.min_in_sync,
         facts.unclean_enabled,
     );
-    text.push_str(&output::table(&COLUMNS, &rows(facts)));
+    text.push_str(&output::format_table(&COLUMNS, &rows(facts)));
     let candidates = explanation.candidates.iter();
     let candidates: Vec<String> = candidates.map(|it| describe_candidate(facts, it)).collect();
     let lost: Vec<String> = facts
@@ -63,7 +63,7 @@ const COLUMNS: [&str; 9] = [
     "size",
 ];
 
-fn rows(facts: &Facts) -> Vec<Vec<Value>> {
+fn rows(facts: &PartitionSnapshot) -> Vec<Vec<Value>> {
     let replicas = facts.state.replicas.iter();
     let row = |&id: &i32| {
         let replica = facts.replicas.get(&id)?;
@@ -88,7 +88,7 @@ fn rows(facts: &Facts) -> Vec<Vec<Value>> {
     replicas.filter_map(row).collect()
 }
 
-fn role(facts: &Facts, broker: i32) -> &'static str {
+fn role(facts: &PartitionSnapshot, broker: i32) -> &'static str {
     if facts.state.leader == broker {
         "leader"
     } else if facts.state.in_sync.contains(&broker) {
@@ -102,7 +102,7 @@ fn role(facts: &Facts, broker: i32) -> &'static str {
     }
 }
 
-fn state(replica: &ReplicaFacts) -> String {
+fn state(replica: &ReplicaSnapshot) -> String {
     let status = match replica.status {
         BrokerStatus::Live => "live",
         BrokerStatus::Fenced => "fenced",
@@ -120,8 +120,8 @@ fn state(replica: &ReplicaFacts) -> String {
 
 /// Returns a replica's lag behind the leader, or behind the longest log if the leader's is
 /// unavailable.
-fn lag(facts: &Facts, broker: i32) -> Option<i64> {
-    let mine = facts.log(broker)?;
+fn lag(facts: &PartitionSnapshot, broker: i32) -> Option<i64> {
+    let replica_log = facts.log(broker)?;
     let longest = || {
         let logs = facts.replicas.keys().filter_map(|&id| facts.log(id));
         logs.map(|log| log.end).max()
@@ -130,10 +130,10 @@ fn lag(facts: &Facts, broker: i32) -> Option<i64> {
         Some(leader) => leader.end,
         None => longest()?,
     };
-    Some((end - mine.end).max(0))
+    Some((end - replica_log.end).max(0))
 }
 
-fn describe_candidate(facts: &Facts, candidate: &Candidate) -> String {
+fn describe_candidate(facts: &PartitionSnapshot, candidate: &Candidate) -> String {
     let id = candidate.broker;
     let loss = candidate.loss.as_ref();
     let lost = || {
@@ -159,7 +159,7 @@ fn describe_candidate(facts: &Facts, candidate: &Candidate) -> String {
                  acknowledged records"
             )
         }
-        Eligibility::OnReturn => {
+        Eligibility::CompleteButOffline => {
             format!(
                 "broker {id} {down} and has all committed records: it can lead as soon as it \
                  returns"
@@ -177,21 +177,23 @@ fn describe_candidate(facts: &Facts, candidate: &Candidate) -> String {
             )
         }
         Eligibility::Unclean => format!("broker {id} requires an unclean election: {}", lost()),
-        Eligibility::Absent if facts.is_empty() => {
+        Eligibility::IncompleteAndOffline if facts.is_empty() => {
             format!("broker {id} {down}; the partition is empty, so no records would be lost")
         }
-        Eligibility::Absent if loss.is_some() => {
+        Eligibility::IncompleteAndOffline if loss.is_some() => {
             format!("broker {id} {down} and lacks records: {}", lost())
         }
-        Eligibility::Absent if facts.log(id).is_some() => {
+        Eligibility::IncompleteAndOffline if facts.log(id).is_some() => {
             format!("broker {id} {down}, though no reachable replica has more records")
         }
-        Eligibility::Absent => format!("broker {id} {down} and may lack records: {}", lost()),
+        Eligibility::IncompleteAndOffline => {
+            format!("broker {id} {down} and may lack records: {}", lost())
+        }
     }
 }
 
 /// Describes the estimated loss of an election.
-fn describe_estimated_loss(loss: &Loss) -> String {
+fn describe_estimated_loss(loss: &EstimatedLoss) -> String {
     let mut text = match (loss.records(), loss.held_by) {
         (0, _) | (_, None) => "no reachable replica has more records".to_owned(),
         (count, Some(holder)) => {
@@ -199,7 +201,7 @@ fn describe_estimated_loss(loss: &Loss) -> String {
                 "offsets {} to {} of broker {holder} would be lost ({}",
                 loss.from,
                 loss.to - 1,
-                records(count)
+                format_record_count(count)
             );
             if let Some(bytes) = loss.bytes {
                 text.push_str(&format!(", about {}", humanize::bytes(bytes)));
@@ -226,14 +228,14 @@ fn describe_estimated_loss(loss: &Loss) -> String {
             text
         }
     };
-    if !loss.unknown.is_empty() {
-        let noun = match loss.unknown.len() {
+    if !loss.unreachable_replicas.is_empty() {
+        let noun = match loss.unreachable_replicas.len() {
             1 => "broker",
             _ => "brokers",
         };
         text.push_str(&format!(
             "; {noun} {} may have more records, which would be lost too",
-            humanize::list(&loss.unknown)
+            humanize::list(&loss.unreachable_replicas)
         ));
     }
     text
@@ -268,7 +270,7 @@ fn describe_recorded_loss((broker, loss): (i32, &RecordedLoss)) -> String {
     )
 }
 
-pub(crate) fn json(facts: &Facts, explanation: &Explanation) -> Value {
+pub(crate) fn json(facts: &PartitionSnapshot, explanation: &Explanation) -> Value {
     let state = &facts.state;
     let replicas = state.replicas.iter().filter_map(|id| {
         let replica = facts.replicas.get(id)?;
@@ -294,13 +296,13 @@ pub(crate) fn json(facts: &Facts, explanation: &Explanation) -> Value {
         }))
     });
     let candidates = explanation.candidates.iter().map(|it| {
-        let claim = match it.eligibility {
+        let eligibility = match it.eligibility {
             Eligibility::Leader => "leads",
             Eligibility::Ready => "next",
-            Eligibility::OnReturn => "on return",
+            Eligibility::CompleteButOffline => "on return",
             Eligibility::LastKnown => "last known",
             Eligibility::Unclean => "unclean",
-            Eligibility::Absent => "absent",
+            Eligibility::IncompleteAndOffline => "absent",
         };
         let loss = it.loss.as_ref().map(|loss| {
             json!({
@@ -312,10 +314,10 @@ pub(crate) fn json(facts: &Facts, explanation: &Explanation) -> Value {
                 "bytes_about": loss.bytes,
                 "timestamp_after": loss.after,
                 "timestamp_until": loss.until,
-                "not_known_of": loss.unknown,
+                "not_known_of": loss.unreachable_replicas,
             })
         });
-        json!({"broker": it.broker, "claim": claim, "loss": loss})
+        json!({"broker": it.broker, "claim": eligibility, "loss": loss})
     });
     json!({
         "topic": facts.partition.topic,
@@ -333,13 +335,12 @@ pub(crate) fn json(facts: &Facts, explanation: &Explanation) -> Value {
         "replicas": replicas.collect::<Vec<_>>(),
         "reasons": explanation.reasons,
         "candidates": candidates.collect::<Vec<_>>(),
-        "lost": facts.losses().into_iter().map(lost_json).collect::<Vec<_>>(),
+        "lost": facts.losses().into_iter().map(recorded_loss_json).collect::<Vec<_>>(),
         "advice": explanation.advice,
     })
 }
 
-// RENAME lost_json recorded_loss_json
-fn lost_json((broker, loss): (i32, &RecordedLoss)) -> Value {
+fn recorded_loss_json((broker, loss): (i32, &RecordedLoss)) -> Value {
     json!({
         "broker": broker,
         "at": loss.at,
@@ -355,5 +356,3 @@ fn lost_json((broker, loss): (i32, &RecordedLoss)) -> Value {
         "unclean_election": loss.unclean,
     })
 }
-// RENAME all mine replica_log
-// RENAME all claim eligibility

@@ -30,7 +30,6 @@ pub(crate) fn to_json(plan: &Plan) -> Value {
 }
 
 /// Parses a plan in the format of Kafka's reassignment tool. All `log_dirs` entries must be `any`.
-// RENAME local place index
 pub(crate) fn from_json(text: &str) -> Result<Plan, String> {
     let value = match serde_json::from_str(text) {
         Ok(value) => value,
@@ -44,12 +43,12 @@ pub(crate) fn from_json(text: &str) -> Result<Plan, String> {
     let partitions = value.get("partitions").and_then(Value::as_array);
     let partitions = partitions.ok_or("has no list named partitions")?;
     let mut plan = Plan::new();
-    for (place, entry) in partitions.iter().enumerate() {
+    for (index, entry) in partitions.iter().enumerate() {
         let (partition, replicas) =
-            entry_from_json(entry).map_err(|reason| format!("partitions[{place}] {reason}"))?;
+            entry_from_json(entry).map_err(|reason| format!("partitions[{index}] {reason}"))?;
         if plan.insert(partition.clone(), replicas).is_some() {
             return Err(format!(
-                "partitions[{place}] names {partition} a second time"
+                "partitions[{index}] names {partition} a second time"
             ));
         }
     }
@@ -133,8 +132,8 @@ pub(crate) fn assign_replicas(
     brokers: &[TargetBroker],
     factor: Option<usize>,
 ) -> Result<Plan, String> {
-    let wanted = |replicas: &Vec<i32>| factor.unwrap_or(replicas.len());
-    let most = current.values().map(wanted).max().unwrap_or(0);
+    let replication_factor = |replicas: &Vec<i32>| factor.unwrap_or(replicas.len());
+    let most = current.values().map(replication_factor).max().unwrap_or(0);
     if most > brokers.len() {
         return Err(format!(
             "cannot place {} each on {}: add brokers to --brokers, or lower --replication-factor",
@@ -142,19 +141,19 @@ pub(crate) fn assign_replicas(
             humanize::count(brokers.len(), "broker")
         ));
     }
-    let mut placing = PlanBuilder::new(brokers);
+    let mut builder = PlanBuilder::new(brokers);
     for (partition, replicas) in current {
-        let stay = replicas.iter().copied();
-        let stay = stay.filter(|replica| placing.counts.contains_key(replica));
-        let stay: Vec<i32> = stay.take(wanted(replicas)).collect();
-        stay.iter().for_each(|&broker| placing.add(broker));
-        placing.plan.insert(partition.clone(), stay);
+        let retained = replicas.iter().copied();
+        let retained = retained.filter(|replica| builder.counts.contains_key(replica));
+        let retained: Vec<i32> = retained.take(replication_factor(replicas)).collect();
+        retained.iter().for_each(|&broker| builder.add(broker));
+        builder.plan.insert(partition.clone(), retained);
     }
     for (partition, replicas) in current {
-        placing.fill(partition, wanted(replicas));
+        builder.fill(partition, replication_factor(replicas));
     }
-    placing.balance();
-    let mut plan = placing.plan;
+    builder.balance();
+    let mut plan = builder.plan;
     spread_leaders(&mut plan, brokers);
     Ok(plan)
 }
@@ -168,14 +167,13 @@ struct PlanBuilder<'a> {
 }
 
 impl<'a> PlanBuilder<'a> {
-    // RENAME local place target
-    fn new(places: &'a [TargetBroker]) -> Self {
-        let racks = places.iter();
+    fn new(targets: &'a [TargetBroker]) -> Self {
+        let racks = targets.iter();
         Self {
             plan: Plan::new(),
-            counts: places.iter().map(|place| (place.broker, 0)).collect(),
+            counts: targets.iter().map(|target| (target.broker, 0)).collect(),
             racks: racks
-                .map(|place| (place.broker, place.rack.as_deref()))
+                .map(|target| (target.broker, target.rack.as_deref()))
                 .collect(),
         }
     }
@@ -187,17 +185,17 @@ impl<'a> PlanBuilder<'a> {
     /// Returns whether none of `others` is in the broker's rack.
     fn is_in_unused_rack(&self, broker: i32, others: impl IntoIterator<Item = i32>) -> bool {
         let rack = |broker| self.racks.get(&broker).copied().flatten();
-        let mine = rack(broker);
-        mine.is_none() || others.into_iter().all(|other| rack(other) != mine)
+        let broker_rack = rack(broker);
+        broker_rack.is_none() || others.into_iter().all(|other| rack(other) != broker_rack)
     }
 
     /// Adds replicas to a partition until it has `replication_factor` of them.
-    fn fill(&mut self, partition: &PartitionName, wanted: usize) {
+    fn fill(&mut self, partition: &PartitionName, replication_factor: usize) {
         loop {
             let Some(replicas) = self.plan.get(partition) else {
                 return;
             };
-            if replicas.len() >= wanted {
+            if replicas.len() >= replication_factor {
                 return;
             }
             let free = self.counts.iter();
@@ -234,7 +232,7 @@ impl<'a> PlanBuilder<'a> {
             let movable = |(_, replicas): &(&PartitionName, &Vec<i32>)| {
                 replicas.contains(&from) && !replicas.contains(&to)
             };
-            let apart = |(_, replicas): &(&PartitionName, &Vec<i32>)| {
+            let keeps_racks_distinct = |(_, replicas): &(&PartitionName, &Vec<i32>)| {
                 let others = replicas.iter().copied().filter(|&it| it != from);
                 self.is_in_unused_rack(to, others)
             };
@@ -243,8 +241,8 @@ impl<'a> PlanBuilder<'a> {
             let follows =
                 |(_, replicas): &(&PartitionName, &Vec<i32>)| replicas.first() != Some(&from);
             let chosen = candidates()
-                .find(|it| apart(it) && follows(it))
-                .or_else(|| candidates().find(apart))
+                .find(|it| keeps_racks_distinct(it) && follows(it))
+                .or_else(|| candidates().find(keeps_racks_distinct))
                 .or_else(|| candidates().next());
             let Some(name) = chosen.map(|(name, _)| name.clone()) else {
                 return;
@@ -262,18 +260,17 @@ impl<'a> PlanBuilder<'a> {
 /// Balances the preferred leaders. A broker remains the preferred leader of its partitions until it
 /// has its fair share. For each further partition, the replica that leads the fewest partitions is
 /// moved to the front.
-// RENAME local place position
-fn spread_leaders(plan: &mut Plan, places: &[TargetBroker]) {
-    let share = plan.len().div_ceil(places.len().max(1));
+fn spread_leaders(plan: &mut Plan, targets: &[TargetBroker]) {
+    let share = plan.len().div_ceil(targets.len().max(1));
     let mut leads: BTreeMap<i32, usize> = BTreeMap::new();
     for replicas in plan.values_mut() {
         let count = |broker: &i32| leads.get(broker).copied().unwrap_or(0);
         let stays = replicas.first().is_some_and(|first| count(first) < share);
         if !stays {
             let least = replicas.iter().copied().min_by_key(|it| count(it));
-            let place = least.and_then(|least| replicas.iter().position(|it| *it == least));
-            if let Some(place) = place
-                && let Some(head) = replicas.get_mut(..=place)
+            let position = least.and_then(|least| replicas.iter().position(|it| *it == least));
+            if let Some(position) = position
+                && let Some(head) = replicas.get_mut(..=position)
             {
                 head.rotate_right(1);
             }
@@ -295,21 +292,19 @@ mod tests {
         }
     }
 
-    // RENAME local place to_target
-    // RENAME places target_brokers
-    fn places(racks: &[(i32, &str)]) -> Vec<TargetBroker> {
-        let place = |&(broker, rack): &(i32, &str)| TargetBroker {
+    fn target_brokers(racks: &[(i32, &str)]) -> Vec<TargetBroker> {
+        let to_target = |&(broker, rack): &(i32, &str)| TargetBroker {
             broker,
             rack: (!rack.is_empty()).then(|| rack.to_owned()),
         };
-        racks.iter().map(place).collect()
+        racks.iter().map(to_target).collect()
     }
 
-    // RENAME local of replicas_for
     fn round_robin(partitions: i32, brokers: i32, replicas: i32) -> Plan {
-        let of = |index: i32| (0..replicas).map(|it| (index + it) % brokers + 1).collect();
+        let replicas_for =
+            |index: i32| (0..replicas).map(|it| (index + it) % brokers + 1).collect();
         (0..partitions)
-            .map(|index| (name(index), of(index)))
+            .map(|index| (name(index), replicas_for(index)))
             .collect()
     }
 
@@ -325,30 +320,40 @@ mod tests {
     fn plan_round_trips_through_json() {
         let plan = round_robin(4, 3, 2);
         assert_eq!(from_json(&to_json(&plan).to_string()), Ok(plan));
-        let of_kafka = r#"{"version":1,"partitions":
+        let kafka_plan = r#"{"version":1,"partitions":
             [{"topic":"t","partition":0,"replicas":[3,1],"log_dirs":["any","any"]}]}"#;
-        assert_eq!(from_json(of_kafka), Ok(Plan::from([(name(0), vec![3, 1])])));
+        assert_eq!(
+            from_json(kafka_plan),
+            Ok(Plan::from([(name(0), vec![3, 1])]))
+        );
     }
 
     #[test]
-    // RENAME local of error_for_entry
     fn invalid_plan_error_names_cause_and_location() {
-        let wrong = |text: &str| from_json(text).expect_err("it is wrong");
-        assert!(wrong("{").contains("not valid JSON"));
-        assert!(wrong("{}").contains("no list named partitions"));
-        assert!(wrong(r#"{"version":2,"partitions":[]}"#).contains("only 1 is supported"));
-        assert!(wrong(r#"{"partitions":[]}"#).contains("names no partition"));
-        let of = |entry: &str| wrong(&format!(r#"{{"partitions":[{entry}]}}"#));
-        assert!(of(r#"{"partition":0,"replicas":[1]}"#).contains("partitions[0] has no topic"));
+        let error_for = |text: &str| from_json(text).expect_err("it is wrong");
+        assert!(error_for("{").contains("not valid JSON"));
+        assert!(error_for("{}").contains("no list named partitions"));
+        assert!(error_for(r#"{"version":2,"partitions":[]}"#).contains("only 1 is supported"));
+        assert!(error_for(r#"{"partitions":[]}"#).contains("names no partition"));
+        let error_for_entry = |entry: &str| error_for(&format!(r#"{{"partitions":[{entry}]}}"#));
         assert!(
-            of(r#"{"topic":"t","partition":0,"replicas":["1"]}"#).contains("no list of replicas")
+            error_for_entry(r#"{"partition":0,"replicas":[1]}"#)
+                .contains("partitions[0] has no topic")
         );
-        assert!(of(r#"{"topic":"t","partition":0,"replicas":[]}"#).contains("empty list"));
-        assert!(of(r#"{"topic":"t","partition":0,"replicas":[1,2,1]}"#).contains("twice"));
+        assert!(
+            error_for_entry(r#"{"topic":"t","partition":0,"replicas":["1"]}"#)
+                .contains("no list of replicas")
+        );
+        assert!(
+            error_for_entry(r#"{"topic":"t","partition":0,"replicas":[]}"#).contains("empty list")
+        );
+        assert!(
+            error_for_entry(r#"{"topic":"t","partition":0,"replicas":[1,2,1]}"#).contains("twice")
+        );
         let entry = r#"{"topic":"t","partition":0,"replicas":[1]}"#;
-        assert!(of(&format!("{entry},{entry}")).contains("t-0 a second time"));
+        assert!(error_for_entry(&format!("{entry},{entry}")).contains("t-0 a second time"));
         let directory = r#"{"topic":"t","partition":0,"replicas":[1],"log_dirs":["/a"]}"#;
-        assert!(of(directory).contains("log_dirs"));
+        assert!(error_for_entry(directory).contains("log_dirs"));
     }
 
     #[test]
@@ -360,9 +365,9 @@ mod tests {
         let generated = format!("Current partition replica assignment\n{json}\n\n{titled}");
         let reason = from_json(&generated).expect_err("the plan is ambiguous");
         assert!(reason.contains("has 2 plans"), "{reason}");
-        let cut = titled.trim_end().trim_end_matches('}');
+        let truncated = titled.trim_end().trim_end_matches('}');
         assert!(
-            from_json(cut)
+            from_json(truncated)
                 .expect_err("cut off")
                 .contains("not valid JSON")
         );
@@ -371,14 +376,14 @@ mod tests {
     #[test]
     fn balanced_assignment_is_unchanged() {
         let current = round_robin(6, 3, 3);
-        let places = places(&[(1, ""), (2, ""), (3, "")]);
+        let places = target_brokers(&[(1, ""), (2, ""), (3, "")]);
         assert_eq!(assign_replicas(&current, &places, None), Ok(current));
     }
 
     #[test]
     fn new_broker_gets_its_share_with_minimal_moves() {
         let current = round_robin(12, 3, 2);
-        let brokers = places(&[(1, ""), (2, ""), (3, ""), (4, "")]);
+        let brokers = target_brokers(&[(1, ""), (2, ""), (3, ""), (4, "")]);
         let plan = assign_replicas(&current, &brokers, None).expect("there is space");
         assert_eq!(
             counts(&plan),
@@ -396,7 +401,11 @@ mod tests {
 
     #[test]
     fn replication_factor_above_broker_count_is_rejected() {
-        let reason = assign_replicas(&round_robin(1, 3, 3), &places(&[(1, ""), (2, "")]), None);
+        let reason = assign_replicas(
+            &round_robin(1, 3, 3),
+            &target_brokers(&[(1, ""), (2, "")]),
+            None,
+        );
         assert!(
             reason
                 .expect_err("three do not fit on two")
@@ -406,7 +415,7 @@ mod tests {
 
     #[test]
     fn replicas_are_spread_across_racks() {
-        let brokers = places(&[(1, "a"), (2, "a"), (3, "b"), (4, "b")]);
+        let brokers = target_brokers(&[(1, "a"), (2, "a"), (3, "b"), (4, "b")]);
         let current: Plan = (0..8).map(|index| (name(index), vec![9, 8])).collect();
         let plan = assign_replicas(&current, &brokers, None).expect("there is space");
         for replicas in plan.values() {
@@ -420,24 +429,25 @@ mod tests {
     #[test]
     fn random_plans_are_valid_and_balanced() {
         let mut seed = 7_u64;
-        let mut below = |limit: u64| {
+        let mut random_below = |limit: u64| {
             seed = seed.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
             i32::try_from((seed >> 33) % limit).expect("small")
         };
         for _ in 0..500 {
-            let brokers = 1 + below(6);
-            let before = 1 + below(6);
-            let factor = 1 + below(brokers.unsigned_abs().into());
+            let brokers = 1 + random_below(6);
+            let before = 1 + random_below(6);
+            let factor = 1 + random_below(brokers.unsigned_abs().into());
             let current = round_robin(
-                1 + below(20),
+                1 + random_below(20),
                 before,
-                1 + below(before.unsigned_abs().into()),
+                1 + random_below(before.unsigned_abs().into()),
             );
-            let named: Vec<(i32, &str)> = (1..=brokers)
+            let racks: Vec<(i32, &str)> = (1..=brokers)
                 .map(|broker| (broker, if broker % 2 == 0 { "a" } else { "b" }))
                 .collect();
             let factor = usize::try_from(factor).expect("small");
-            let plan = assign_replicas(&current, &places(&named), Some(factor)).expect("it fits");
+            let plan =
+                assign_replicas(&current, &target_brokers(&racks), Some(factor)).expect("it fits");
             assert_eq!(plan.len(), current.len());
             for replicas in plan.values() {
                 assert_eq!(replicas.len(), factor);
@@ -452,14 +462,3 @@ mod tests {
         }
     }
 }
-// RENAME all wanted replication_factor
-// RENAME all placing builder
-// RENAME all stay retained
-// RENAME all mine broker_rack
-// RENAME all apart keeps_racks_distinct
-// RENAME all places targets
-// RENAME all of_kafka kafka_plan
-// RENAME all wrong error_for
-// RENAME all cut truncated
-// RENAME all named racks
-// RENAME all below random_below

@@ -16,10 +16,10 @@ pub(crate) fn run(
     overrides: &[(String, String)],
     output: &Output,
 ) -> Result<(), Failure> {
-    let report = Report::of(file, overrides)?;
+    let report = Report::check_file(file, overrides)?;
     match output.is_json() {
-        true => output.object(&report.as_json())?,
-        false => output::text(&report.as_text())?,
+        true => output.print_json(&report.as_json())?,
+        false => output::print_text(&report.as_text())?,
     }
     match report.errors.is_empty() {
         true => Ok(()),
@@ -35,8 +35,7 @@ struct Report {
     /// Settings that have no effect.
     ignored: Vec<Warning>,
     /// Defaults in effect that differ from Kafka's.
-    // RENAME kafka kafka_differences
-    kafka: Vec<Difference>,
+    kafka_differences: Vec<Difference>,
     /// Problems that do not prevent startup.
     warnings: Vec<String>,
     /// Problems that prevent startup.
@@ -44,14 +43,13 @@ struct Report {
 }
 
 impl Report {
-    // RENAME of check_file
-    fn of(file: &Path, overrides: &[(String, String)]) -> Result<Self, Failure> {
+    fn check_file(file: &Path, overrides: &[(String, String)]) -> Result<Self, Failure> {
         let properties = super::read_with_overrides(file, overrides)?;
         let mut report = Self {
             file: file.display().to_string(),
             changed: settings::from_defaults(&properties),
             ignored: Vec::new(),
-            kafka: Vec::new(),
+            kafka_differences: Vec::new(),
             warnings: Vec::new(),
             errors: Vec::new(),
         };
@@ -68,14 +66,17 @@ impl Report {
                 None => report.warnings.push(warning.to_string()),
             }
         }
-        let errors = checked.errors.iter().filter(|it| !applied.explains(it));
+        let errors = checked
+            .errors
+            .iter()
+            .filter(|it| !applied.is_follow_up_error(it));
         let errors = applied.errors.iter().chain(errors);
         report.errors.extend(errors.map(ToString::to_string));
         if let Some(config) = &checked.config {
-            let found = wiring::check_all(config);
-            report.warnings.extend(found.warnings);
-            report.errors.extend(found.errors);
-            report.kafka = settings::from_kafka(config);
+            let findings = wiring::check_all(config);
+            report.warnings.extend(findings.warnings);
+            report.errors.extend(findings.errors);
+            report.kafka_differences = settings::from_kafka(config);
         }
         Ok(report)
     }
@@ -86,9 +87,10 @@ impl Report {
         json!({
             "file": self.file,
             "would_start": self.errors.is_empty(),
-            "changed": output::objects(&CHANGED_COLUMNS, rows(&self.changed)),
+            "changed": output::rows_to_objects(&CHANGED_COLUMNS, rows(&self.changed)),
             "no_effect": ignored.collect::<Vec<_>>(),
-            "differs_from_kafka": output::objects(&KAFKA_COLUMNS, rows(&self.kafka)),
+            "differs_from_kafka": output::rows_to_objects(&KAFKA_COLUMNS,
+                rows(&self.kafka_differences)),
             "warnings": self.warnings,
             "errors": self.errors,
         })
@@ -99,7 +101,7 @@ impl Report {
             |lines: &[String]| -> String { lines.iter().map(|line| format!("{line}\n")).collect() };
         let table = |columns: &[&str], differences: &[Difference]| match differences {
             [] => String::new(),
-            _ => output::table(columns, &rows(differences)),
+            _ => output::format_table(columns, &rows(differences)),
         };
         let ignored: Vec<String> = self.ignored.iter().map(ToString::to_string).collect();
         let sections = [
@@ -109,7 +111,7 @@ impl Report {
             ),
             (
                 "Defaults that differ from Kafka's",
-                table(&KAFKA_COLUMNS, &self.kafka),
+                table(&KAFKA_COLUMNS, &self.kafka_differences),
             ),
             ("Settings without effect", list(&ignored)),
             ("Warnings", list(&self.warnings)),
@@ -160,7 +162,7 @@ mod tests {
         let path = dir.path().display().to_string();
         std::fs::write(&file, text.replace("DIR", &path)).expect("written");
         let overrides = [("num.partitions".to_owned(), "6".to_owned())];
-        let report = Report::of(&file, &overrides).expect("read");
+        let report = Report::check_file(&file, &overrides).expect("read");
         (report, dir)
     }
 
@@ -195,19 +197,22 @@ mod tests {
 
     #[test]
     fn check_reports_same_errors_as_startup() {
-        let (report, _folder) =
+        let (report, _dir) =
             check("node.id=1\nlog.dirs=DIR\nlisteners=A://:9092\nnum.partitions=x");
-        let refused = super::super::config(
+        let startup_error = super::super::parse_config(
             &Properties::parse("listeners=A://:9092").expect("well formed"),
             "x",
         );
-        let refused = refused.expect_err("no protocol").to_string();
+        let startup_error = startup_error.expect_err("no protocol").to_string();
         assert!(
-            report.errors.iter().any(|error| refused.contains(error)),
+            report
+                .errors
+                .iter()
+                .any(|error| startup_error.contains(error)),
             "{:?}",
             report.errors
         );
-        let (report, _folder) = check(
+        let (report, _dir) = check(
             "node.id=1\nlog.dirs=DIR/server.properties/data\nlisteners=PLAINTEXT://192.0.2.1:0",
         );
         assert_eq!(report.errors.len(), 2, "{:?}", report.errors);
@@ -218,6 +223,3 @@ mod tests {
         );
     }
 }
-// RENAME all found findings
-// RENAME all refused startup_error
-// RENAME all _folder _dir

@@ -23,13 +23,13 @@ pub(crate) fn run(
     let topics = describe_topics(cluster, names)?;
     if output.is_json() {
         let topics = topics.iter().filter_map(|it| it.as_json(command));
-        return output.object(&topics.collect::<Vec<_>>().into());
+        return output.print_json(&topics.collect::<Vec<_>>().into());
     }
-    let shown: Vec<String> = topics.iter().filter_map(|it| it.as_text(command)).collect();
-    if shown.is_empty() && command.is_filtered() {
-        return output::text("no partition matches the filter\n");
+    let descriptions: Vec<String> = topics.iter().filter_map(|it| it.as_text(command)).collect();
+    if descriptions.is_empty() && command.is_filtered() {
+        return output::print_text("no partition matches the filter\n");
     }
-    output::text(&shown.join("\n"))
+    output::print_text(&descriptions.join("\n"))
 }
 
 fn describe_topics(
@@ -38,9 +38,9 @@ fn describe_topics(
 ) -> Result<Vec<TopicDescription>, Failure> {
     let topics = cluster.describe_topics(names)?;
     let names: Vec<&str> = topics.iter().map(|topic| topic.name.as_str()).collect();
-    let minima = cluster.min_in_sync(&names)?;
+    let min_isr_by_topic = cluster.min_in_sync(&names)?;
     let described = topics.into_iter().map(|topic| TopicDescription {
-        min_in_sync: minima.get(&topic.name).copied().unwrap_or(1),
+        min_in_sync: min_isr_by_topic.get(&topic.name).copied().unwrap_or(1),
         topic,
     });
     Ok(described.collect())
@@ -98,8 +98,8 @@ impl TopicDescription {
             self.min_in_sync,
             self.topic.id,
         );
-        if let Some(survives) = self.failure_tolerance() {
-            text.push_str(&format!("{}\n", survives.summary()));
+        if let Some(tolerance) = self.failure_tolerance() {
+            text.push_str(&format!("{}\n", tolerance.summary()));
         }
         let columns = [
             "partition",
@@ -124,16 +124,16 @@ impl TopicDescription {
             ]
         };
         let rows: Vec<Vec<Value>> = partitions.iter().map(row).collect();
-        text.push_str(&output::table(&columns, &rows));
+        text.push_str(&output::format_table(&columns, &rows));
         Some(text)
     }
 
     fn as_json(&self, command: &DescribeCommand) -> Option<Value> {
-        let wanted = self.matching_partitions(command);
-        if wanted.is_empty() && command.is_filtered() {
+        let matching = self.matching_partitions(command);
+        if matching.is_empty() && command.is_filtered() {
             return None;
         }
-        let partitions = wanted.iter().map(|it| {
+        let partitions = matching.iter().map(|it| {
             json!({
                 "topic": self.topic.name,
                 "partition": it.index,
@@ -147,7 +147,7 @@ impl TopicDescription {
                 "state": self.health(it).label(),
             })
         });
-        let survives = self.failure_tolerance().map(
+        let tolerance = self.failure_tolerance().map(
             |it| json!({"writes": it.writes, "reads": it.reads, "acknowledged": it.acknowledged}),
         );
         Some(json!({
@@ -155,7 +155,7 @@ impl TopicDescription {
             "id": self.topic.id,
             "internal": self.topic.internal,
             "min_in_sync_replicas": self.min_in_sync,
-            "survives": survives,
+            "survives": tolerance,
             "partitions": partitions.collect::<Vec<_>>(),
         }))
     }
@@ -207,8 +207,8 @@ mod tests {
     fn filters_select_partitions_by_state() {
         let described = described();
         let indexes = |command: &DescribeCommand| -> Vec<i32> {
-            let wanted = described.matching_partitions(command);
-            wanted.iter().map(|partition| partition.index).collect()
+            let matching = described.matching_partitions(command);
+            matching.iter().map(|partition| partition.index).collect()
         };
         assert_eq!(indexes(&command()), [0, 1]);
         let unavailable = DescribeCommand {
@@ -235,7 +235,3 @@ mod tests {
         assert_eq!(value["survives"]["writes"], Value::Null);
     }
 }
-// RENAME all shown descriptions
-// RENAME all minima min_isr_by_topic
-// RENAME all survives tolerance
-// RENAME all wanted matching

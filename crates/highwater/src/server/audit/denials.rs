@@ -116,8 +116,7 @@ impl Window {
 mod tests {
     use super::*;
 
-    // RENAME admitted count_admitted
-    fn admitted(window: &mut Window, denials: impl Iterator<Item = (usize, usize)>) -> usize {
+    fn count_admitted(window: &mut Window, denials: impl Iterator<Item = (usize, usize)>) -> usize {
         let denials = denials.map(|(client, text)| Denial {
             client: client.to_string(),
             text: text.to_string(),
@@ -128,10 +127,10 @@ mod tests {
     #[test]
     fn repeating_client_is_limited_without_suppressing_other_clients() {
         let mut window = Window::default();
-        assert_eq!(admitted(&mut window, (0..500).map(|_| (0, 0))), 1);
+        assert_eq!(count_admitted(&mut window, (0..500).map(|_| (0, 0))), 1);
         let distinct = (0..500).map(|text| (1, text));
-        assert_eq!(admitted(&mut window, distinct), LINES_PER_CLIENT_MAX);
-        assert_eq!(admitted(&mut window, [(2, 0)].into_iter()), 1);
+        assert_eq!(count_admitted(&mut window, distinct), LINES_PER_CLIENT_MAX);
+        assert_eq!(count_admitted(&mut window, [(2, 0)].into_iter()), 1);
         assert_eq!(window.suppressed, 989);
     }
 
@@ -139,7 +138,7 @@ mod tests {
     fn many_clients_share_a_total_limit() {
         let mut window = Window::default();
         let denials = (0..500).map(|client| (client, 0));
-        assert_eq!(admitted(&mut window, denials), LINES_MAX);
+        assert_eq!(count_admitted(&mut window, denials), LINES_MAX);
         assert_eq!(window.logged.len(), LINES_MAX);
     }
 }

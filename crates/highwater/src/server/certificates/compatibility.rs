@@ -11,7 +11,7 @@ use tls::Role;
 use tls::rustls::pki_types::UnixTime;
 
 use super::LoadedStores;
-use super::rules::{node_roles, offered};
+use super::rules::{enabled_protocols, node_roles};
 use super::stores::Stores;
 
 /// Checks that the new TLS configuration does not break connections between nodes.
@@ -60,7 +60,7 @@ pub(super) fn check_change(
             )
         })?;
     }
-    if !offered(&current.config).overlaps(&offered(config)) {
+    if !enabled_protocols(&current.config).overlaps(&enabled_protocols(config)) {
         return Err(
             "the current and the new settings have no TLS version and cipher suite in common, so \
              nodes could not connect to each other. Enable the new ones on all nodes first"
@@ -117,14 +117,14 @@ fn check_names(old: &Stores, new: &Stores, allowed: AllowedChanges) -> Result<()
             new_subject.escape_debug()
         ));
     }
-    let kept = new
+    let new_names = new
         .certificate()
         .map(tls::alternative_names)
         .unwrap_or_default();
-    let lost = tls::alternative_names(old)
+    let missing = tls::alternative_names(old)
         .into_iter()
-        .find(|name| !kept.contains(name));
-    match lost {
+        .find(|name| !new_names.contains(name));
+    match missing {
         Some(name) if !allowed.alternative_names => Err(format!(
             "the new certificate lacks the subject alternative name {name}. Keep all names, or \
              set ssl.allow.san.changes=true in the broker's properties file"
@@ -132,5 +132,3 @@ fn check_names(old: &Stores, new: &Stores, allowed: AllowedChanges) -> Result<()
         _ => Ok(()),
     }
 }
-// RENAME all kept new_names
-// RENAME all lost missing

@@ -20,9 +20,9 @@ pub(super) struct TlsConfigs {
 /// Reads all stores and builds the configuration.
 pub(super) fn load(config: &TlsConfig) -> Result<(Stores, TlsConfigs), String> {
     let stores = Stores::read_all(config)?;
-    let rules = build(config, &stores)?;
+    let configs = build(config, &stores)?;
     check_node_certificate(config, &stores)?;
-    Ok((stores, rules))
+    Ok((stores, configs))
 }
 
 /// Reads one store again, and builds the configuration with the `current` content of the others.
@@ -35,16 +35,15 @@ pub(super) fn reload(
 ) -> Result<(Stores, TlsConfigs), String> {
     let mut stores = current.clone();
     stores.read(store, config)?;
-    let rules = build(config, &stores)?;
+    let configs = build(config, &stores)?;
     // A certificate that has expired while in use must not block the other stores.
     if store == Store::Keys {
         check_node_certificate(config, &stores)?;
     }
-    Ok((stores, rules))
+    Ok((stores, configs))
 }
 
-// RENAME offered enabled_protocols
-pub(super) fn offered(config: &TlsConfig) -> EnabledProtocols {
+pub(super) fn enabled_protocols(config: &TlsConfig) -> EnabledProtocols {
     EnabledProtocols {
         tls_1_2: config.allows_1_2,
         tls_1_3: config.allows_1_3,
@@ -63,8 +62,8 @@ pub(super) fn node_roles(config: &TlsConfig) -> &'static [Role] {
 }
 
 fn build(config: &TlsConfig, stores: &Stores) -> Result<TlsConfigs, String> {
-    let own = stores.identity.as_ref().filter(|_| config.uses.accepts);
-    let server = own.map(|identity| {
+    let server_identity = stores.identity.as_ref().filter(|_| config.uses.accepts);
+    let server = server_identity.map(|identity| {
         server_config(ServerTls {
             identity: identity.clone(),
             trusted: if verifies_clients(config) {
@@ -74,7 +73,7 @@ fn build(config: &TlsConfig, stores: &Stores) -> Result<TlsConfigs, String> {
             },
             revocation_lists: stores.revocation_lists.clone(),
             requires_certificate: config.client_auth == ClientAuth::Required,
-            offered: offered(config),
+            offered: enabled_protocols(config),
         })
     });
     let client = config.uses.connects.then(|| {
@@ -83,13 +82,13 @@ fn build(config: &TlsConfig, stores: &Stores) -> Result<TlsConfigs, String> {
             revocation_lists: stores.revocation_lists.clone(),
             identity: stores.identity.clone(),
             verifies_host: config.verifies_host,
-            offered: offered(config),
+            offered: enabled_protocols(config),
         })
     });
     Ok(TlsConfigs {
         server: server.transpose()?,
         client: client.transpose()?,
-        expires_at: own.and_then(|it| tls::expires_at(it.chain.first()?)),
+        expires_at: server_identity.and_then(|it| tls::expires_at(it.chain.first()?)),
     })
 }
 
@@ -113,5 +112,3 @@ fn check_node_certificate(config: &TlsConfig, stores: &Stores) -> Result<(), Str
             )
         })
 }
-// RENAME all rules configs
-// RENAME all own server_identity

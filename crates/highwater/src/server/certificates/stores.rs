@@ -30,8 +30,7 @@ impl Store {
 
 /// The modification time and length of a file; `None` if it is missing, or if the store is not a
 /// file.
-// RENAME Version FileVersion
-type Version = Option<(SystemTime, u64)>;
+type FileVersion = Option<(SystemTime, u64)>;
 
 /// The contents of the stores of a listener.
 #[derive(Clone, Default)]
@@ -41,7 +40,7 @@ pub(super) struct Stores {
     pub(super) trusted: Vec<CertificateDer<'static>>,
     pub(super) revocation_lists: Option<Arc<RevocationLists>>,
     /// The versions that were read, indexed by [`Store`].
-    versions: [Version; 3],
+    versions: [FileVersion; 3],
 }
 
 impl Stores {
@@ -58,7 +57,7 @@ impl Stores {
         // Get the version before reading, so that a write during the read causes another reload.
         let version = file_version(store, config);
         match store {
-            Store::Keys => self.identity = own_identity(config)?,
+            Store::Keys => self.identity = load_identity(config)?,
             Store::Trust if verifies_clients(config) || config.uses.connects => {
                 self.trusted = trusted_certificates(config)?;
             }
@@ -84,7 +83,7 @@ pub(super) fn verifies_clients(config: &TlsConfig) -> bool {
     config.uses.accepts && config.client_auth != ClientAuth::None
 }
 
-fn file_version(store: Store, config: &TlsConfig) -> Version {
+fn file_version(store: Store, config: &TlsConfig) -> FileVersion {
     let path = match (store, &config.keys, &config.trust) {
         (Store::Keys, Some(KeySource::File(path)), _)
         | (Store::Trust, _, Some(TrustSource::File(path))) => path,
@@ -99,7 +98,7 @@ fn revocation_lists(config: &TlsConfig) -> Result<Option<Arc<RevocationLists>>, 
     let Some(path) = &config.crl_location else {
         return Ok(None);
     };
-    let lists = trust::revocation_lists(path)?;
+    let lists = trust::read_revocation_lists(path)?;
     for issuer in lists.expired_issuers(UnixTime::now()) {
         tracing::warn!(
             "the revocation list of {issuer} in {} has expired. Certificates of that CA are \
@@ -110,23 +109,21 @@ fn revocation_lists(config: &TlsConfig) -> Result<Option<Arc<RevocationLists>>, 
     Ok(Some(lists))
 }
 
-// RENAME text secret_text
-fn text(secret: Option<&Secret>) -> Option<&str> {
+fn secret_text(secret: Option<&Secret>) -> Option<&str> {
     secret.map(|secret| secret.0.as_str())
 }
 
-// RENAME own_identity load_identity
-fn own_identity(config: &TlsConfig) -> Result<Option<Identity>, String> {
-    let key_password = text(config.key_password.as_ref());
+fn load_identity(config: &TlsConfig) -> Result<Option<Identity>, String> {
+    let key_password = secret_text(config.key_password.as_ref());
     let identity = match &config.keys {
         Some(KeySource::File(path)) => read_store_file("ssl.keystore", path, |bytes| {
             identity(
                 bytes,
-                text(config.key_store_password.as_ref()),
+                secret_text(config.key_store_password.as_ref()),
                 key_password,
             )
         })?,
-        Some(KeySource::Texts { key, chain }) => {
+        Some(KeySource::Pem { key, chain }) => {
             let read = identity_from_pem(&key.0, chain, key_password);
             read.map_err(|reason| {
                 format!(
@@ -142,7 +139,7 @@ fn own_identity(config: &TlsConfig) -> Result<Option<Identity>, String> {
 fn trusted_certificates(config: &TlsConfig) -> Result<Vec<CertificateDer<'static>>, String> {
     match &config.trust {
         Some(TrustSource::File(path)) => read_store_file("ssl.truststore", path, |bytes| {
-            trusted(bytes, text(config.trust_store_password.as_ref()))
+            trusted(bytes, secret_text(config.trust_store_password.as_ref()))
         }),
         Some(TrustSource::Text(text)) => {
             let read = trusted(text.as_bytes(), None);
@@ -158,12 +155,12 @@ fn read_store_file<T>(
     path: &Path,
     read: impl FnOnce(&[u8]) -> Result<T, StoreError>,
 ) -> Result<T, String> {
-    let shown = path.display();
+    let location = path.display();
     let bytes = fs::read(path);
     let bytes = bytes.map_err(|error| {
         format!(
-            "{settings}.location={shown} cannot be read: {error}. Name a file that this user may \
-             read"
+            "{settings}.location={location} cannot be read: {error}. Name a file that this user \
+             may read"
         )
     })?;
     read(&bytes).map_err(|reason| {
@@ -174,7 +171,6 @@ fn read_store_file<T>(
             StoreError::Unsupported(_) => String::new(),
             _ => ". Name a PKCS12, JKS or PEM file".to_owned(),
         };
-        format!("{settings}.location={shown} cannot be used: {reason}{remedy}")
+        format!("{settings}.location={location} cannot be used: {reason}{remedy}")
     })
 }
-// RENAME all shown location

@@ -23,12 +23,12 @@ pub(crate) struct SavedSettings {
 impl SavedSettings {
     pub(super) fn load(config: &BrokerConfig) -> Result<Self, String> {
         let path = config.metadata_log_dir.join(FILE);
-        let shown = path.display();
+        let location = path.display();
         let is_voter = config.roles.controller && config.zookeeper.is_none();
         let mut listeners = match fs::read(&path) {
             Ok(content) => parse(&content).ok_or_else(|| {
                 format!(
-                    "{shown} is corrupt. To start with the TLS and SASL settings of the \
+                    "{location} is corrupt. To start with the TLS and SASL settings of the \
                      properties file, delete it"
                 )
             })?,
@@ -38,11 +38,11 @@ impl SavedSettings {
                 BTreeMap::new()
             }
             Err(error) if is_voter && path.exists() => {
-                return Err(format!("cannot read {shown}: {error}"));
+                return Err(format!("cannot read {location}: {error}"));
             }
             // A broker may start with a failed log directory. Its listeners wait for the metadata.
             Err(error) => {
-                tracing::warn!("cannot read {shown}: {error}");
+                tracing::warn!("cannot read {location}: {error}");
                 BTreeMap::new()
             }
         };
@@ -101,4 +101,3 @@ fn parse(content: &[u8]) -> Option<BTreeMap<String, SecurityValues>> {
     }
     serde_json::from_value(content.get("listeners")?.clone()).ok()
 }
-// RENAME all shown location

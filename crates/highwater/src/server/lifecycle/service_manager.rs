@@ -20,18 +20,18 @@ pub(crate) enum ServiceState {
 }
 
 /// Notifies the service manager, if there is one. A failure is only logged.
-pub(crate) fn report(progress: ServiceState) {
+pub(crate) fn report(state: ServiceState) {
     let Some(socket) = std::env::var_os(SOCKET).filter(|it| !it.is_empty()) else {
         return;
     };
-    if let Err(error) = send(&socket, progress) {
+    if let Err(error) = send(&socket, state) {
         let socket = socket.display();
         tracing::warn!("cannot report to the service manager at {SOCKET}={socket}: {error}");
     }
 }
 
-fn send(socket: &OsStr, progress: ServiceState) -> io::Result<()> {
-    let message = match progress {
+fn send(socket: &OsStr, state: ServiceState) -> io::Result<()> {
+    let message = match state {
         ServiceState::Ready => "READY=1",
         ServiceState::Stopping => "STOPPING=1",
     };
@@ -78,4 +78,3 @@ mod tests {
         }
     }
 }
-// RENAME all progress state

@@ -43,8 +43,7 @@ fn roots(server: &AuthorizationServer) -> Result<RootCerts, String> {
     Ok(RootCerts::Specific(Arc::new(trusted)))
 }
 
-// RENAME agent build_agent
-fn agent(server: &AuthorizationServer, limits: Timeouts) -> Result<Agent, String> {
+fn build_agent(server: &AuthorizationServer, timeouts: Timeouts) -> Result<Agent, String> {
     let mut tls =
         TlsConfig::builder().unversioned_rustls_crypto_provider(Arc::new(ring::default_provider()));
     if server.url.starts_with("https://") {
@@ -52,9 +51,9 @@ fn agent(server: &AuthorizationServer, limits: Timeouts) -> Result<Agent, String
     }
     let config = Agent::config_builder()
         .tls_config(tls.build())
-        .timeout_connect(Some(limits.connect.unwrap_or(DEFAULT_TIMEOUT)))
-        .timeout_recv_response(Some(limits.read.unwrap_or(DEFAULT_TIMEOUT)))
-        .timeout_recv_body(Some(limits.read.unwrap_or(DEFAULT_TIMEOUT)))
+        .timeout_connect(Some(timeouts.connect.unwrap_or(DEFAULT_TIMEOUT)))
+        .timeout_recv_response(Some(timeouts.read.unwrap_or(DEFAULT_TIMEOUT)))
+        .timeout_recv_body(Some(timeouts.read.unwrap_or(DEFAULT_TIMEOUT)))
         // A redirect would bypass the list of allowed URLs.
         .max_redirects(0)
         .proxy(None)
@@ -62,12 +61,10 @@ fn agent(server: &AuthorizationServer, limits: Timeouts) -> Result<Agent, String
     Ok(config.build().into())
 }
 
-// RENAME local answer received
-// RENAME body read_body
-fn body(response: Result<Response<Body>, ureq::Error>) -> Result<Vec<u8>, String> {
-    let mut answer = response.map_err(|error| error.to_string())?;
-    let status = answer.status();
-    let read = answer.body_mut().with_config().limit(RESPONSE_BYTES_MAX);
+fn read_body(response: Result<Response<Body>, ureq::Error>) -> Result<Vec<u8>, String> {
+    let mut received = response.map_err(|error| error.to_string())?;
+    let status = received.status();
+    let read = received.body_mut().with_config().limit(RESPONSE_BYTES_MAX);
     let text = read.read_to_vec().map_err(|error| error.to_string())?;
     if status.is_success() {
         return Ok(text);
@@ -82,19 +79,19 @@ fn body(response: Result<Response<Body>, ureq::Error>) -> Result<Vec<u8>, String
 }
 
 pub(super) fn get(server: &AuthorizationServer) -> Result<Vec<u8>, String> {
-    let agent = agent(server, Timeouts::default())?;
+    let agent = build_agent(server, Timeouts::default())?;
     let request = agent.get(&server.url).header("Accept", "application/json");
-    body(request.call())
+    read_body(request.call())
 }
 
 /// Posts a form with `credentials` as the Authorization header.
 pub(super) fn post(
     server: &AuthorizationServer,
-    limits: Timeouts,
+    timeouts: Timeouts,
     credentials: &Secret,
     form: &[(&str, &str)],
 ) -> Result<Vec<u8>, String> {
-    let agent = agent(server, limits)?;
+    let agent = build_agent(server, timeouts)?;
     let request = agent
         .post(&server.url)
         .header("Accept", "application/json")
@@ -110,8 +107,6 @@ pub(super) fn post(
                 .unwrap_or_default()
                 .as_millis()
         )),
-        answer => body(answer),
+        response_result => read_body(response_result),
     }
 }
-// RENAME all answer response_result
-// RENAME all limits timeouts

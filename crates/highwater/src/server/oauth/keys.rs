@@ -73,7 +73,7 @@ impl Entry {
             FirstLoad::Blocking => refresher.refresh(),
             FirstLoad::Background => Duration::ZERO,
         };
-        let (soon, requests) = sync_channel(1);
+        let (sender, requests) = sync_channel(1);
         let thread = thread::Builder::new().name("token keys".to_owned());
         if let Err(error) = thread.spawn(move || refresher.run(delay, &requests)) {
             tracing::error!(
@@ -84,7 +84,7 @@ impl Entry {
         Self {
             source: source.clone(),
             newest,
-            refresh_requests: soon,
+            refresh_requests: sender,
         }
     }
 }
@@ -151,7 +151,7 @@ impl Refresher {
             }
             Err(reason) => {
                 let backoff = self.backoff.get_or_insert_with(|| Backoff::new(server));
-                backoff.failed(server, "the token signing keys", reason)
+                backoff.record_failure(server, "the token signing keys", reason)
             }
         };
         let mut newest = lock(&self.newest);
@@ -187,4 +187,3 @@ impl KeyServers for KeySetCache {
         }
     }
 }
-// RENAME all soon sender

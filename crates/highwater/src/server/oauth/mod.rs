@@ -18,39 +18,40 @@ const WARNING_INTERVAL: Duration = Duration::from_secs(60);
 /// Exponential backoff between failed requests.
 struct Backoff {
     next: Duration,
-    // RENAME warned last_warning
-    warned: Option<Instant>,
+    last_warning: Option<Instant>,
 }
 
 impl Backoff {
     fn new(server: &AuthorizationServer) -> Self {
         Self {
             next: server.retry_backoff,
-            warned: None,
+            last_warning: None,
         }
     }
 
     /// Records a failure, and returns the delay before the next attempt.
-    // RENAME failed record_failure
-    fn failed(&mut self, server: &AuthorizationServer, what: &str, reason: &str) -> Duration {
+    fn record_failure(
+        &mut self,
+        server: &AuthorizationServer,
+        resource: &str,
+        reason: &str,
+    ) -> Duration {
         if self
-            .warned
+            .last_warning
             .is_none_or(|at| at.elapsed() >= WARNING_INTERVAL)
         {
-            self.warned = Some(Instant::now());
-            tracing::warn!("cannot fetch {what} from {}: {reason}", server.url);
+            self.last_warning = Some(Instant::now());
+            tracing::warn!("cannot fetch {resource} from {}: {reason}", server.url);
         }
         let wait = self.next.max(Duration::from_millis(1));
         self.next = (wait * 2).min(server.retry_backoff_max.max(wait));
         wait
     }
 
-    // RENAME succeeded reset
-    fn succeeded(&mut self, server: &AuthorizationServer) {
+    fn reset(&mut self, server: &AuthorizationServer) {
         *self = Self::new(server);
     }
 }
 
 #[cfg(test)]
 mod tests;
-// RENAME all what resource

@@ -12,11 +12,10 @@ use settings::{BrokerConfig, Properties};
 use super::*;
 
 /// Serves the responses in order. Returns the URL, and a thread that yields the received requests.
-// RENAME server start_server
-fn server(responses: Vec<(&'static str, String)>) -> (String, JoinHandle<Vec<String>>) {
+fn start_server(responses: Vec<(&'static str, String)>) -> (String, JoinHandle<Vec<String>>) {
     let listener = TcpListener::bind("127.0.0.1:0").expect("bound");
     let url = format!("http://{}/it", listener.local_addr().expect("an address"));
-    let serving = std::thread::spawn(move || {
+    let server_thread = std::thread::spawn(move || {
         let serve = |(status, body): (&str, String)| {
             let (mut stream, _) = listener.accept().expect("a client");
             let mut reader = BufReader::new(stream.try_clone().expect("the same"));
@@ -47,7 +46,7 @@ fn server(responses: Vec<(&'static str, String)>) -> (String, JoinHandle<Vec<Str
         };
         responses.into_iter().map(serve).collect()
     });
-    (url, serving)
+    (url, server_thread)
 }
 
 const KEYS: &str = r#"{"keys":[{"kty":"RSA","kid":"one","n":"AQAB","e":"AQAB"}]}"#;
@@ -56,7 +55,7 @@ fn config(keys: &str, tokens: &str) -> BrokerConfig {
     config_with(keys, tokens, "")
 }
 
-fn config_with(keys: &str, tokens: &str, more: &str) -> BrokerConfig {
+fn config_with(keys: &str, tokens: &str, extra_settings: &str) -> BrokerConfig {
     let text = format!(
         "broker.id=1\n\
          zookeeper.connect=zk:2181\n\
@@ -80,7 +79,7 @@ fn config_with(keys: &str, tokens: &str, more: &str) -> BrokerConfig {
          sasl.oauthbearer.jwks.endpoint.refresh.ms=70000\n\
          sasl.oauthbearer.jwks.endpoint.retry.backoff.ms=3\n\
          sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms=5\n\
-         {more}"
+         {extra_settings}"
     );
     let properties = Properties::parse(&text).expect("properties");
     let (config, _) = BrokerConfig::from_properties(&properties, "box").expect("settings");
@@ -89,12 +88,12 @@ fn config_with(keys: &str, tokens: &str, more: &str) -> BrokerConfig {
 
 #[test]
 fn keys_are_fetched_from_url_and_errors_are_reported() {
-    let answers = vec![
+    let responses = vec![
         ("200 OK", KEYS.to_owned()),
         ("302 Found", String::new()),
         ("200 OK", "{}".to_owned()),
     ];
-    let (url, serving) = server(answers);
+    let (url, server_thread) = start_server(responses);
     let config = config(&url, "http://127.0.0.1:1/unused");
     let tokens = config.sasl["SASL_PLAINTEXT"]
         .tokens
@@ -112,13 +111,13 @@ fn keys_are_fetched_from_url_and_errors_are_reported() {
         let error = other.cached_keys(&endpoint).expect_err(reason);
         assert!(error.contains(reason), "{error}");
     }
-    let requests = serving.join().expect("it served");
+    let requests = server_thread.join().expect("it served");
     assert!(requests[0].starts_with("GET /it HTTP/1.1"), "{requests:?}");
 }
 
 #[test]
 fn listeners_with_one_url_and_different_settings_do_not_evict_each_other() {
-    let (url, serving) = server(vec![("200 OK", KEYS.to_owned()); 2]);
+    let (url, server_thread) = start_server(vec![("200 OK", KEYS.to_owned()); 2]);
     let fetched = KeySetCache::default();
     let sources = [80_000, 90_000].map(|refresh| {
         let refresh = format!("sasl.oauthbearer.jwks.endpoint.refresh.ms={refresh}");
@@ -130,7 +129,7 @@ fn listeners_with_one_url_and_different_settings_do_not_evict_each_other() {
             .expect("tokens")
             .keys
     });
-    serving.join().expect("it served");
+    server_thread.join().expect("it served");
     assert!(
         sources
             .iter()
@@ -158,18 +157,19 @@ fn token_is_fetched_with_client_credentials() {
     // {"alg":"none"} and {"exp":4102444800}. A node does not verify its own token's signature.
     let token = "eyJhbGciOiJub25lIn0.eyJleHAiOjQxMDI0NDQ4MDB9.";
     let response = format!("{{\"access_token\":\"{token}\"}}");
-    let refusal = "{\"error\":\"invalid_client\"}".to_owned();
-    let (url, serving) = server(vec![("401 Unauthorized", refusal), ("200 OK", response)]);
+    let error_body = "{\"error\":\"invalid_client\"}".to_owned();
+    let (url, server_thread) =
+        start_server(vec![("401 Unauthorized", error_body), ("200 OK", response)]);
     let config = config("http://127.0.0.1:1/unused", &url);
     let endpoint = config.sasl["SASL_PLAINTEXT"].token_endpoint.clone();
     let endpoint = endpoint.expect("an endpoint");
-    let refused = tokens::fetch(&endpoint).expect_err("refused");
-    assert!(refused.contains("invalid_client"), "{refused}");
+    let error = tokens::fetch(&endpoint).expect_err("refused");
+    assert!(error.contains("invalid_client"), "{error}");
     let fetched = tokens::fetch(&endpoint).expect("a token");
     assert_eq!(fetched.value.0, token);
-    let left = fetched.expires_in;
-    assert!(left > Duration::from_secs(3600), "{left:?}");
-    let requests = serving.join().expect("it served");
+    let remaining = fetched.expires_in;
+    assert!(remaining > Duration::from_secs(3600), "{remaining:?}");
+    let requests = server_thread.join().expect("it served");
     let form = "grant_type=client_credentials&scope=kafka+all";
     let encoded = form.replace('+', "%20");
     assert!(
@@ -194,17 +194,17 @@ fn unresponsive_server_is_retried_with_exponential_backoff() {
         "sasl.login.read.timeout.ms=100",
     );
     let sasl = &config.sasl["SASL_PLAINTEXT"];
-    let own = sasl.token_endpoint.as_ref().expect("an endpoint");
-    assert!(tokens::fetch(own).is_err());
+    let endpoint = sasl.token_endpoint.as_ref().expect("an endpoint");
+    assert!(tokens::fetch(endpoint).is_err());
     let pauses = |server: &AuthorizationServer| {
         let mut backoff = Backoff::new(server);
         [(); 4].map(|()| {
             backoff
-                .failed(server, "a token", "it is silent")
+                .record_failure(server, "a token", "it is silent")
                 .as_millis()
         })
     };
-    assert_eq!(pauses(&own.server), [7, 14, 20, 20]);
+    assert_eq!(pauses(&endpoint.server), [7, 14, 20, 20]);
     let tokens = sasl.tokens.as_ref().expect("tokens");
     let settings::SigningKeys::Endpoint(keys) = &tokens.keys else {
         panic!("no endpoint");
@@ -226,24 +226,17 @@ fn token_request_fails_after_connect_timeout() {
         &url,
         "sasl.login.connect.timeout.ms=50",
     );
-    let own = config.sasl["SASL_PLAINTEXT"].token_endpoint.as_ref();
-    let error = tokens::fetch(own.expect("an endpoint")).expect_err("no connection");
+    let endpoint = config.sasl["SASL_PLAINTEXT"].token_endpoint.as_ref();
+    let error = tokens::fetch(endpoint.expect("an endpoint")).expect_err("no connection");
     assert!(error.contains("no connection within 50 ms"), "{error}");
 }
 
 #[test]
 fn refresh_interval_of_zero_is_raised_to_one_second() {
-    let (url, serving) = server(vec![("200 OK", KEYS.to_owned())]);
+    let (url, server_thread) = start_server(vec![("200 OK", KEYS.to_owned())]);
     let config = config_with(&url, &url, "sasl.oauthbearer.jwks.endpoint.refresh.ms=0");
     let tokens = config.sasl["SASL_PLAINTEXT"].tokens.as_ref();
     let delay = keys::Refresher::new(&tokens.expect("tokens").keys).refresh();
     assert_eq!(delay, std::time::Duration::from_secs(1));
-    serving.join().expect("it served");
+    server_thread.join().expect("it served");
 }
-// RENAME all more extra_settings
-// RENAME all answers responses
-// RENAME all refusal error_body
-// RENAME all refused error
-// RENAME all left remaining
-// RENAME all own endpoint
-// RENAME all serving server_thread

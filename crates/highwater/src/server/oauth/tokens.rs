@@ -41,8 +41,7 @@ fn form_encode(text: &str) -> String {
 }
 
 /// Returns the HTTP Basic authorization header for the client credentials.
-// RENAME authorization authorization_header
-pub(super) fn authorization(endpoint: &TokenEndpoint) -> Secret {
+pub(super) fn authorization_header(endpoint: &TokenEndpoint) -> Secret {
     let (id, secret) = (endpoint.client_id.trim(), endpoint.client_secret.0.trim());
     let text = match endpoint.encodes_credentials {
         true => format!("{}:{}", form_encode(id), form_encode(secret)),
@@ -61,11 +60,16 @@ pub(super) struct AccessToken {
 pub(super) fn fetch(endpoint: &TokenEndpoint) -> Result<AccessToken, String> {
     let mut form = vec![("grant_type", "client_credentials")];
     form.extend(endpoint.scope.as_deref().map(|scope| ("scope", scope)));
-    let limits = Timeouts {
+    let timeouts = Timeouts {
         connect: endpoint.connect_timeout,
         read: endpoint.read_timeout,
     };
-    let response = http::post(&endpoint.server, limits, &authorization(endpoint), &form)?;
+    let response = http::post(
+        &endpoint.server,
+        timeouts,
+        &authorization_header(endpoint),
+        &form,
+    )?;
     let response: Value =
         serde_json::from_slice(&response).map_err(|_| "the response is not JSON".to_owned())?;
     let token = response.get("access_token").and_then(Value::as_str);
@@ -74,11 +78,11 @@ pub(super) fn fetch(endpoint: &TokenEndpoint) -> Result<AccessToken, String> {
         authentication::token_expiry(token).ok_or("the token is not a JWT with an exp claim")?;
     let now = SystemTime::now().duration_since(UNIX_EPOCH);
     let now = now.map_or(0, |now| now.as_millis());
-    let left = u128::try_from(expires.0).unwrap_or(0).saturating_sub(now);
-    let left = Duration::from_millis(u64::try_from(left).unwrap_or(u64::MAX));
+    let remaining = u128::try_from(expires.0).unwrap_or(0).saturating_sub(now);
+    let remaining = Duration::from_millis(u64::try_from(remaining).unwrap_or(u64::MAX));
     Ok(AccessToken {
         value: Secret(token.to_owned()),
-        expires_in: left,
+        expires_in: remaining,
     })
 }
 
@@ -113,21 +117,21 @@ impl NodeTokens {
     pub(crate) fn add_tokens(
         &self,
         config: &BrokerConfig,
-        mut logins: NodeCredentials,
+        mut credentials: NodeCredentials,
     ) -> NodeCredentials {
-        let of_brokers = &config.inter_broker_listener_name;
-        let of_controllers = config.controller_listener_names.first();
-        self.add(of_brokers, &mut logins.brokers);
+        let broker_listener = &config.inter_broker_listener_name;
+        let controller_listener = config.controller_listener_names.first();
+        self.add(broker_listener, &mut credentials.brokers);
         self.add(
-            of_controllers.unwrap_or(of_brokers),
-            &mut logins.controllers,
+            controller_listener.unwrap_or(broker_listener),
+            &mut credentials.controllers,
         );
-        logins
+        credentials
     }
 
     fn add(&self, listener: &str, credentials: &mut Option<Credentials>) {
-        let wants = |it: &&mut Credentials| it.mechanism == Mechanism::OauthBearer;
-        if let Some(credentials) = credentials.as_mut().filter(wants)
+        let uses_oauth = |it: &&mut Credentials| it.mechanism == Mechanism::OauthBearer;
+        if let Some(credentials) = credentials.as_mut().filter(uses_oauth)
             && let Some(token) = self.0.get(listener)
         {
             credentials.password = lock(token).clone();
@@ -140,17 +144,11 @@ fn refresh(endpoint: &TokenEndpoint, token: &Mutex<Secret>, backoff: &mut Backof
     match fetch(endpoint) {
         Ok(new) => {
             *lock(token) = new.value;
-            backoff.succeeded(&endpoint.server);
+            backoff.reset(&endpoint.server);
             new.expires_in
                 .mul_f64(REFRESH_FACTOR)
                 .max(REFRESH_INTERVAL_MIN)
         }
-        Err(reason) => backoff.failed(&endpoint.server, "a token for this node", &reason),
+        Err(reason) => backoff.record_failure(&endpoint.server, "a token for this node", &reason),
     }
 }
-// RENAME all limits timeouts
-// RENAME all left remaining
-// RENAME all logins credentials
-// RENAME all of_brokers broker_listener
-// RENAME all of_controllers controller_listener
-// RENAME all wants uses_oauth

@@ -9,24 +9,21 @@ use protocol::{ApiKey, Message as _, decode_request_header};
 /// Maximum length of a software name or version.
 const LENGTH_MAX: usize = 64;
 /// Maximum number of distinct label sets. Clients choose the names, so they must be bounded.
-// RENAME KINDS_MAX LABEL_SETS_MAX
-const KINDS_MAX: usize = 100;
+const LABEL_SETS_MAX: usize = 100;
 /// The label for clients beyond [`LABEL_SETS_MAX`].
 const OTHERS: &str = "others";
 
 /// The name and version of a client library.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-// RENAME Software ClientSoftware
-pub(super) struct Software {
+pub(super) struct ClientSoftware {
     pub(super) name: String,
     pub(super) version: String,
 }
 
-impl Software {
+impl ClientSoftware {
     /// Extracts the client software from an ApiVersions request. Returns `None` for other requests,
     /// and if the name or version is not usable as a metric label.
-    // RENAME of from_request
-    pub(super) fn of(request: &Bytes) -> Option<Self> {
+    pub(super) fn from_request(request: &Bytes) -> Option<Self> {
         let (header, mut reader) = decode_request_header(request.clone()).ok()?;
         if header.api_key != ApiKey::ApiVersions.code() {
             return None;
@@ -41,29 +38,29 @@ impl Software {
 
 /// Returns `text` if it is usable as a metric label: 1 to [`LENGTH_MAX`] ASCII letters, digits, `-`
 /// or `.`.
-fn valid_label(word: &str) -> Option<String> {
-    let fits = |letter: u8| letter.is_ascii_alphanumeric() || b"-.".contains(&letter);
-    let is_plain = (1..=LENGTH_MAX).contains(&word.len()) && word.bytes().all(fits);
-    is_plain.then(|| word.to_owned())
+fn valid_label(text: &str) -> Option<String> {
+    let is_allowed = |letter: u8| letter.is_ascii_alphanumeric() || b"-.".contains(&letter);
+    let is_usable = (1..=LENGTH_MAX).contains(&text.len()) && text.bytes().all(is_allowed);
+    is_usable.then(|| text.to_owned())
 }
 
 /// Connection counts by client software and listener.
 #[derive(Debug, Default)]
-pub(super) struct ConnectionCounts(BTreeMap<(Software, String), usize>);
+pub(super) struct ConnectionCounts(BTreeMap<(ClientSoftware, String), usize>);
 
 impl ConnectionCounts {
-    pub(super) fn add(&mut self, software: &Software, listener: &str) {
-        let mut kind = (software.clone(), listener.to_owned());
-        if self.0.len() >= KINDS_MAX && !self.0.contains_key(&kind) {
-            kind.0 = Software {
+    pub(super) fn add(&mut self, software: &ClientSoftware, listener: &str) {
+        let mut key = (software.clone(), listener.to_owned());
+        if self.0.len() >= LABEL_SETS_MAX && !self.0.contains_key(&key) {
+            key.0 = ClientSoftware {
                 name: OTHERS.to_owned(),
                 version: OTHERS.to_owned(),
             };
         }
-        *self.0.entry(kind).or_default() += 1;
+        *self.0.entry(key).or_default() += 1;
     }
 
-    pub(super) fn counts(&self) -> impl Iterator<Item = (&Software, &str, usize)> {
+    pub(super) fn counts(&self) -> impl Iterator<Item = (&ClientSoftware, &str, usize)> {
         let counts = self.0.iter();
         counts.map(|((software, listener), count)| (software, listener.as_str(), *count))
     }
@@ -92,8 +89,8 @@ mod tests {
     #[test]
     fn excess_client_versions_share_one_metric_label() {
         let mut clients = ConnectionCounts::default();
-        for version in 0..KINDS_MAX + 5 {
-            let software = Software {
+        for version in 0..LABEL_SETS_MAX + 5 {
+            let software = ClientSoftware {
                 name: "a".to_owned(),
                 version: version.to_string(),
             };
@@ -103,10 +100,6 @@ mod tests {
             .counts()
             .find(|(software, ..)| software.name == OTHERS);
         assert_eq!(others.map(|(_, _, count)| count), Some(5));
-        assert_eq!(clients.counts().count(), KINDS_MAX + 1);
+        assert_eq!(clients.counts().count(), LABEL_SETS_MAX + 1);
     }
 }
-// RENAME all word text
-// RENAME all fits is_allowed
-// RENAME all is_plain is_usable
-// RENAME all kind key

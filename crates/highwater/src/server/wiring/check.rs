@@ -21,12 +21,15 @@ pub(crate) struct Findings {
 
 /// Runs the checks that precede every startup, before anything is modified.
 pub(crate) fn check(config: &BrokerConfig) -> Findings {
-    let mut found = check_addresses(config);
+    let mut findings = check_addresses(config);
     // Warnings about the directories are dropped, because the actual startup logs them.
-    if let Err(error) = node::open_directories(config, &ports(Arc::new(DryRunDisk::default()))) {
-        found.errors.push(error.to_string());
+    if let Err(error) = node::open_directories(
+        config,
+        &dry_run_environment(Arc::new(DryRunDisk::default())),
+    ) {
+        findings.errors.push(error.to_string());
     }
-    found
+    findings
 }
 
 /// Performs a dry run of the startup, up to opening the ports. The node may already be running and
@@ -35,56 +38,59 @@ pub(crate) fn check_all(config: &BrokerConfig) -> Findings {
     let mut config = config.clone();
     let restored = dynamic_security::restore(&mut config);
     let config = &config;
-    let mut found = check_addresses(config);
+    let mut findings = check_addresses(config);
     match restored {
-        Ok(restored) => found.warnings.extend(restored.warnings),
-        Err(error) => found.errors.push(error),
+        Ok(restored) => findings.warnings.extend(restored.warnings),
+        Err(error) => findings.errors.push(error),
     }
     let disk = Arc::new(DryRunDisk::ignoring_locks());
-    let opened = node::open_directories(config, &ports(disk.clone()));
-    let users: Vec<String> = disk.holders().iter().map(u32::to_string).collect();
+    let opened = node::open_directories(config, &dry_run_environment(disk.clone()));
+    let holders: Vec<String> = disk.lock_holders().iter().map(u32::to_string).collect();
     let checked = match opened {
-        Ok(warnings) if !users.is_empty() => {
-            found.warnings.extend(warnings);
-            found.warnings.push(format!(
+        Ok(warnings) if !holders.is_empty() => {
+            findings.warnings.extend(warnings);
+            findings.warnings.push(format!(
                 "process {} uses the log directories: stop it before this node starts",
-                users.join(", ")
+                holders.join(", ")
             ));
-            return found;
+            return findings;
         }
-        Ok(_) => node::assemble(config.clone(), &ports(Arc::new(DryRunDisk::default()))),
+        Ok(_) => node::assemble(
+            config.clone(),
+            &dry_run_environment(Arc::new(DryRunDisk::default())),
+        ),
         Err(error) => Err(error),
     };
     match checked {
         Ok(assembled) => {
-            found.warnings.extend(assembled.warnings);
+            findings.warnings.extend(assembled.warnings);
             for directory in assembled.log_dirs {
                 if let Err(reason) = directory.partitions {
-                    found.warnings.push(format!(
+                    findings.warnings.push(format!(
                         "log directory {} would be offline: {reason}",
                         directory.path.display()
                     ));
                 }
             }
         }
-        Err(error) => found.errors.push(error.to_string()),
+        Err(error) => findings.errors.push(error.to_string()),
     }
-    found
+    findings
 }
 
 fn check_addresses(config: &BrokerConfig) -> Findings {
-    let mut found = Findings::default();
+    let mut findings = Findings::default();
     match own_address::check_bootstrap(config) {
-        Ok(warning) => found.warnings.extend(warning),
-        Err(error) => found.errors.push(error),
+        Ok(warning) => findings.warnings.extend(warning),
+        Err(error) => findings.errors.push(error),
     }
-    found.errors.extend(own_address::check_listeners(config));
-    found.errors.extend(certificates::check(config));
+    findings.errors.extend(own_address::check_listeners(config));
+    findings.errors.extend(certificates::check(config));
     let tokens = config.sasl.values().filter_map(|it| it.tokens.as_ref());
-    found
+    findings
         .errors
         .extend(tokens.filter_map(check_token_keys).take(1));
-    found
+    findings
 }
 
 /// Returns an error if the JWKS file is unusable, because no OAuth token could be validated.
@@ -96,15 +102,14 @@ pub(crate) fn check_token_keys(tokens: &TokenConfig) -> Option<String> {
     let read = std::fs::read(path).map_err(|error| error.to_string());
     let keys = read.and_then(|text| KeySet::parse(&text).map_err(|error| error.to_string()));
     let reason = keys.err()?;
-    let shown = path.display();
+    let location = path.display();
     Some(format!(
-        "sasl.oauthbearer.jwks.endpoint.url names {shown}, which cannot be used: {reason}. Name a \
-         JSON Web Key Set"
+        "sasl.oauthbearer.jwks.endpoint.url names {location}, which cannot be used: {reason}. Name \
+         a JSON Web Key Set"
     ))
 }
 
-// RENAME ports dry_run_environment
-fn ports(disk: Arc<dyn Disk>) -> node::NodeEnvironment {
+fn dry_run_environment(disk: Arc<dyn Disk>) -> node::NodeEnvironment {
     let clock = OsClock::new();
     node::NodeEnvironment {
         disk,
@@ -115,6 +120,3 @@ fn ports(disk: Arc<dyn Disk>) -> node::NodeEnvironment {
         security: Arc::new(broker::NoSecurityPlatform),
     }
 }
-// RENAME all found findings
-// RENAME all users holders
-// RENAME all shown location

@@ -13,8 +13,7 @@ const VOTERS: &str = "controller.quorum.voters";
 
 /// The machine that a host name resolves to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-// RENAME Machine HostLocation
-enum Machine {
+enum HostLocation {
     This,
     Other,
     /// The name does not resolve.
@@ -24,18 +23,17 @@ enum Machine {
 /// Rejects a `controller.quorum.bootstrap.servers` that points to another machine if this node
 /// would bootstrap a new cluster. A node that has already bootstrapped one only gets a warning.
 pub(super) fn check_bootstrap(config: &BrokerConfig) -> Result<Option<String>, String> {
-    check(config, |host| machine(host, &host_name()))
+    check(config, |host| locate_host(host, &host_name()))
 }
 
 /// Returns an error for each listener whose host is not an address of this machine.
-// RENAME local refused listener_error
 pub(super) fn check_listeners(config: &BrokerConfig) -> Vec<String> {
     let listeners = config.listeners.iter();
     let listeners = listeners.map(|it| ("listeners", format!("{}://", it.name), &it.host, it.port));
     let metrics = config.metrics_listener.iter();
     let metrics =
         metrics.map(|(host, port)| ("highwater.metrics.listener", String::new(), host, *port));
-    let refused = |(key, name, host, port): (&str, String, &String, u16)| {
+    let listener_error = |(key, name, host, port): (&str, String, &String, u16)| {
         let problem = bind_problem(host)?;
         let address = settings::format_address(host, port);
         Some(format!(
@@ -43,7 +41,10 @@ pub(super) fn check_listeners(config: &BrokerConfig) -> Vec<String> {
              to {name}0.0.0.0:{port} for all of them"
         ))
     };
-    listeners.chain(metrics).filter_map(refused).collect()
+    listeners
+        .chain(metrics)
+        .filter_map(listener_error)
+        .collect()
 }
 
 /// Returns the reason why a listener cannot bind to `host`, or `None` if no problem is detected.
@@ -63,35 +64,35 @@ fn bind_problem(host: &str) -> Option<&'static str> {
         .then_some("is not an address of this machine")
 }
 
-// RENAME local own local_listeners
 fn check(
     config: &BrokerConfig,
-    machine: impl Fn(&str) -> Machine,
+    machine: impl Fn(&str) -> HostLocation,
 ) -> Result<Option<String>, String> {
     let is_set = |key| {
         config
             .static_value(key)
             .is_some_and(|value| !value.is_empty())
     };
-    let is_alone = config.roles.controller && config.zookeeper.is_none() && !is_set(VOTERS);
+    let is_sole_controller =
+        config.roles.controller && config.zookeeper.is_none() && !is_set(VOTERS);
     let server = config.quorum.voters.first();
-    let Some(server) = server.filter(|_| is_alone && is_set(BOOTSTRAP)) else {
+    let Some(server) = server.filter(|_| is_sole_controller && is_set(BOOTSTRAP)) else {
         return Ok(None);
     };
     let (host, port) = (server.host.as_str(), server.port);
     let listeners = config.listeners.iter();
     let advertised = config.advertised_listeners.iter();
     let advertised = advertised.chain(&config.advertised_controller_listeners);
-    let mut own = listeners.chain(advertised);
-    if own.any(|listener| listener.host.eq_ignore_ascii_case(host)) {
+    let mut local_listeners = listeners.chain(advertised);
+    if local_listeners.any(|listener| listener.host.eq_ignore_ascii_case(host)) {
         return Ok(None);
     }
-    let (continues, reason) = match machine(host) {
-        Machine::This => return Ok(None),
-        Machine::Other => (has_led(config), "is the address of another machine"),
-        Machine::Unknown => (is_formatted(config), "does not resolve"),
+    let (has_bootstrapped, reason) = match machine(host) {
+        HostLocation::This => return Ok(None),
+        HostLocation::Other => (has_led(config), "is the address of another machine"),
+        HostLocation::Unknown => (is_formatted(config), "does not resolve"),
     };
-    if continues {
+    if has_bootstrapped {
         return Ok(Some(format!(
             "{BOOTSTRAP}={host}:{port} {reason}, and this controller is the only one of its \
              cluster: set {BOOTSTRAP} to the controller listener of this node"
@@ -106,15 +107,14 @@ fn check(
 
 /// Returns whether this node has voted for itself or been the leader, as the only controller of a
 /// cluster would have.
-// RENAME local own node_id
 fn has_led(config: &BrokerConfig) -> bool {
     let log = config.metadata_log_dir.join("__cluster_metadata-0");
     let state = std::fs::read(log.join("quorum-state")).unwrap_or_default();
     let state: Value = serde_json::from_slice(&state).unwrap_or_default();
-    let own = i64::from(config.node_id.0);
+    let node_id = i64::from(config.node_id.0);
     ["leaderId", "votedId"]
         .iter()
-        .any(|field| state[field].as_i64() == Some(own))
+        .any(|field| state[field].as_i64() == Some(node_id))
 }
 
 fn is_formatted(config: &BrokerConfig) -> bool {
@@ -124,21 +124,20 @@ fn is_formatted(config: &BrokerConfig) -> bool {
 
 /// Identifies a host by its name or its addresses. It is this machine only if all of its addresses
 /// are local.
-// RENAME machine locate_host
-fn machine(host: &str, own_name: &str) -> Machine {
+fn locate_host(host: &str, own_name: &str) -> HostLocation {
     let is_name = host.parse::<IpAddr>().is_err();
     if is_name && are_same_name(host, own_name) {
-        return Machine::This;
+        return HostLocation::This;
     }
     let Ok(mut addresses) = (host, 0).to_socket_addrs() else {
-        return Machine::Unknown;
+        return HostLocation::Unknown;
     };
     // Binding succeeds only for local addresses, and sends no packets.
     let is_own =
         |address: SocketAddr| address.ip().is_loopback() || UdpSocket::bind(address).is_ok();
     match addresses.all(is_own) {
-        true => Machine::This,
-        false => Machine::Other,
+        true => HostLocation::This,
+        false => HostLocation::Other,
     }
 }
 
@@ -171,24 +170,27 @@ mod tests {
         let properties = Properties::parse(&text).expect("well formed");
         let (config, _) = BrokerConfig::from_properties(&properties, "box").expect("accepted");
         let checked = check(&config, |host| match host {
-            "alias" => Machine::This,
-            "other" => Machine::Other,
-            _ => Machine::Unknown,
+            "alias" => HostLocation::This,
+            "other" => HostLocation::Other,
+            _ => HostLocation::Unknown,
         });
         checked.map(|_| ())
     }
 
     #[test]
-    // RENAME local own local_host
     fn new_controller_with_remote_bootstrap_address_is_rejected() {
         let directory = tempfile::tempdir().expect("a directory");
         let directory = directory.path();
-        for own in ["box", "BOX", "alias"] {
-            assert_eq!(check_host(own, directory, ""), Ok(()), "{own}");
+        for local_host in ["box", "BOX", "alias"] {
+            assert_eq!(
+                check_host(local_host, directory, ""),
+                Ok(()),
+                "{local_host}"
+            );
         }
         for host in ["other", "unknown"] {
-            let refused = check_host(host, directory, "").expect_err(host);
-            assert!(refused.contains(VOTERS), "{refused}");
+            let error = check_host(host, directory, "").expect_err(host);
+            assert!(error.contains(VOTERS), "{error}");
             assert_eq!(check_host(host, directory, "1@localhost:9093"), Ok(()));
         }
         std::fs::write(directory.join("meta.properties"), "node.id=1\n").expect("written");
@@ -202,13 +204,13 @@ mod tests {
         let directory = directory.path();
         let log = directory.join("__cluster_metadata-0");
         std::fs::create_dir(&log).expect("created");
-        let note_leader = |id| {
+        let write_leader = |id| {
             let state = format!("{{\"leaderId\":{id},\"leaderEpoch\":3,\"votedId\":-1}}");
             std::fs::write(log.join("quorum-state"), state).expect("written");
         };
-        note_leader(2);
+        write_leader(2);
         check_host("other", directory, "").expect_err("it followed another controller");
-        note_leader(1);
+        write_leader(1);
         assert_eq!(check_host("other", directory, ""), Ok(()));
     }
 
@@ -226,13 +228,9 @@ mod tests {
     #[test]
     fn loopback_and_own_host_name_are_local() {
         for host in ["localhost", "127.0.0.1", "::1", "box", "box.example", "Box"] {
-            assert_eq!(machine(host, "box"), Machine::This, "{host}");
+            assert_eq!(locate_host(host, "box"), HostLocation::This, "{host}");
         }
-        assert_eq!(machine("box", "box.example"), Machine::This);
+        assert_eq!(locate_host("box", "box.example"), HostLocation::This);
         assert!(!are_same_name("box.one.example", "box.two.example"));
     }
 }
-// RENAME all refused error
-// RENAME all is_alone is_sole_controller
-// RENAME all continues has_bootstrapped
-// RENAME all note_leader write_leader

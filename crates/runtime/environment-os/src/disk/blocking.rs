@@ -3,8 +3,7 @@
 use tokio::runtime::{Handle, RuntimeFlavor};
 
 /// Runs `flush`. On a data thread, the other tasks are first moved to a replacement thread.
-// RENAME wait_for run_blocking
-pub(super) fn wait_for<T>(flush: impl FnOnce() -> T) -> T {
+pub(super) fn run_blocking<T>(flush: impl FnOnce() -> T) -> T {
     match Handle::try_current().map(|runtime| runtime.runtime_flavor()) {
         Ok(RuntimeFlavor::MultiThread) => tokio::task::block_in_place(flush),
         _ => flush(),
@@ -28,7 +27,7 @@ mod tests {
             let (sender, receiver) = channel();
             tokio::spawn(async move { sender.send(()) });
             // The timeout only ends a failing test.
-            wait_for(|| receiver.recv_timeout(Duration::from_secs(60)))
+            run_blocking(|| receiver.recv_timeout(Duration::from_secs(60)))
         });
         assert_eq!(runtime.block_on(flush).expect("no panic"), Ok(()));
     }
@@ -36,6 +35,6 @@ mod tests {
     #[test]
     fn control_thread_flushes_directly() {
         let runtime = Builder::new_current_thread().build().expect("a runtime");
-        assert_eq!(runtime.block_on(async { wait_for(|| 1) }), 1);
+        assert_eq!(runtime.block_on(async { run_blocking(|| 1) }), 1);
     }
 }

@@ -15,8 +15,8 @@ const MNT_ID_UNIQUE: StatxFlags = StatxFlags::from_bits_retain(0x4000);
 /// Implements [`environment::Disk::boot_and_mount_id`].
 pub(super) fn read(path: &Path) -> io::Result<String> {
     let boot = fs::read_to_string("/proc/sys/kernel/random/boot_id")?;
-    let wanted = MNT_ID_UNIQUE | StatxFlags::INO | StatxFlags::BTIME;
-    let stat = rustix::fs::statx(CWD, path, AtFlags::empty(), wanted)?;
+    let mask = MNT_ID_UNIQUE | StatxFlags::INO | StatxFlags::BTIME;
+    let stat = rustix::fs::statx(CWD, path, AtFlags::empty(), mask)?;
     format_id(boot.trim(), &stat)
 }
 
@@ -44,8 +44,7 @@ fn format_id(boot: &str, stat: &Statx) -> io::Result<String> {
 mod tests {
     use super::*;
 
-    // RENAME two_ids format_id_twice
-    fn two_ids(mask: StatxFlags) -> [String; 2] {
+    fn format_id_twice(mask: StatxFlags) -> [String; 2] {
         let mut stat = rustix::fs::statx(CWD, "/", AtFlags::empty(), mask).expect("statx");
         stat.stx_mask = mask.bits();
         [(); 2].map(|()| format_id("boot", &stat).expect("an id"))
@@ -53,17 +52,16 @@ mod tests {
 
     #[test]
     fn id_is_stable_with_a_unique_mount_id() {
-        let [first, second] = two_ids(MNT_ID_UNIQUE);
+        let [first, second] = format_id_twice(MNT_ID_UNIQUE);
         assert_eq!(first, second);
     }
 
     #[test]
     fn id_never_repeats_without_a_unique_mount_id() {
         for mask in [StatxFlags::MNT_ID, StatxFlags::BASIC_STATS] {
-            let [first, second] = two_ids(mask);
+            let [first, second] = format_id_twice(mask);
             assert_ne!(first, second);
             assert!(first.starts_with("boot "), "{first}");
         }
     }
 }
-// RENAME all wanted mask

@@ -54,8 +54,8 @@ impl Connector {
         }
     }
 
-    pub(super) fn on_authentication_failure(&self, endpoint: &Endpoint, why: &str) {
-        self.warn(endpoint, Phase::Login, &why);
+    pub(super) fn on_authentication_failure(&self, endpoint: &Endpoint, reason: &str) {
+        self.warn(endpoint, Phase::Login, &reason);
     }
 
     /// Warns that a dial was cancelled after `timeout`.
@@ -93,19 +93,19 @@ pub(super) async fn dial(
     tls: Option<ReloadableTls<ClientConfig>>,
     failed_dials: usize,
 ) -> Result<(Stream, AddressChange), CallError> {
-    if let Some((node, listener)) = shared.local(&endpoint) {
+    if let Some((node, listener)) = shared.find_local_listener(&endpoint) {
         if *shared.accepting_stopped().borrow() {
             return Err(CallError::Refused);
         }
-        let (near, far) = tokio::io::duplex(MEMORY_STREAM_BYTES);
+        let (client_end, server_end) = tokio::io::duplex(MEMORY_STREAM_BYTES);
         serve::start(
             &shared,
             node,
             listener,
             "127.0.0.1".into(),
-            Stream::Memory(far),
+            Stream::Memory(server_end),
         );
-        return Ok((Stream::Memory(near), Box::pin(pending())));
+        return Ok((Stream::Memory(client_end), Box::pin(pending())));
     }
     let connector = shared.connector();
     let dialed = match connector.dialer.dial(&endpoint, failed_dials).await {
@@ -125,12 +125,9 @@ pub(super) async fn dial(
     };
     match tls.connect(&endpoint.host, dialed.stream).await {
         Ok(stream) => Ok((Stream::Tls(Box::new(stream)), dialed.address_change)),
-        Err(why) => {
-            connector.warn(&endpoint, Phase::Tls, &why);
+        Err(reason) => {
+            connector.warn(&endpoint, Phase::Tls, &reason);
             Err(CallError::Disconnected)
         }
     }
 }
-// RENAME all why reason
-// RENAME all near client_end
-// RENAME all far server_end

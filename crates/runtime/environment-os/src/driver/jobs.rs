@@ -31,10 +31,10 @@ pub(super) enum DiskWork {
 impl DiskWork {
     /// Returns the device number of the disk.
     fn device(&self) -> u64 {
-        let of = |file: &Arc<dyn File>| file.as_any().downcast_ref().map(OsFile::device);
+        let device_of = |file: &Arc<dyn File>| file.as_any().downcast_ref().map(OsFile::device);
         match self {
-            Self::Flush(files) => files.iter().find_map(of),
-            Self::Job(job) => job.file().and_then(of),
+            Self::Flush(files) => files.iter().find_map(device_of),
+            Self::Job(job) => job.file().and_then(device_of),
         }
         .unwrap_or_default()
     }
@@ -92,16 +92,14 @@ impl Shared {
 }
 
 fn warn_out_of_descriptors() {
-    let mut warned = lock(&LAST_WARNING);
-    if warned.is_some_and(|at| at.elapsed() < WARNING_INTERVAL) {
+    let mut last_warning = lock(&LAST_WARNING);
+    if last_warning.is_some_and(|at| at.elapsed() < WARNING_INTERVAL) {
         return;
     }
-    *warned = Some(Instant::now());
-    let limit = descriptors::limit();
+    *last_warning = Some(Instant::now());
+    let limit = descriptors::open_files_limit();
     warn!(
         "flushes of log files wait: this process has too many open files, and may have {limit}. \
          Raise the limit (ulimit -n, LimitNOFILE of systemd), or close connections"
     );
 }
-// RENAME all of device_of
-// RENAME all warned last_warning

@@ -105,14 +105,14 @@ impl BoundListener {
     }
 
     pub(super) fn endpoints(&self) -> impl Iterator<Item = Endpoint> {
-        let own = Endpoint {
+        let bound_endpoint = Endpoint {
             host: self.address.ip().to_string(),
             port: self.address.port(),
         };
         self.aliases
             .iter()
             .cloned()
-            .chain((!self.address.ip().is_unspecified()).then_some(own))
+            .chain((!self.address.ip().is_unspecified()).then_some(bound_endpoint))
     }
 
     pub(super) fn info(&self) -> ListenerInfo {
@@ -173,12 +173,14 @@ async fn accept(
     node: usize,
     info: &ListenerInfo,
 ) {
-    let mut warned = None;
+    let mut last_warning = None;
     loop {
         let accepted = match listener.accept().await {
-            Ok((stream, address)) => wait_for_unreserved_descriptor(stream, info, &mut warned)
-                .await
-                .map(|stream| (stream, address)),
+            Ok((stream, address)) => {
+                wait_for_unreserved_descriptor(stream, info, &mut last_warning)
+                    .await
+                    .map(|stream| (stream, address))
+            }
             Err(error) => Err(error),
         };
         match accepted {
@@ -197,7 +199,7 @@ async fn accept(
                 }
             }
             Err(error) => {
-                warn_cannot_accept(info, &mut warned, &error);
+                warn_cannot_accept(info, &mut last_warning, &error);
                 tokio::time::sleep(ACCEPT_BACKOFF).await;
             }
         }
@@ -224,15 +226,15 @@ async fn enforce_connection_rates(
     if !delay.is_zero() {
         tokio::time::sleep(delay).await;
     }
-    let refusal = hosted
+    let close_delay = hosted
         .rates
         .rejection_delay(&info.name, is_for_brokers, address, now());
-    let Some(refusal) = refusal else {
+    let Some(close_delay) = close_delay else {
         return Some(stream);
     };
     debug!(%address, "connection closed: the address is above its connection_creation_rate");
     tokio::spawn(async move {
-        tokio::time::sleep(refusal).await;
+        tokio::time::sleep(close_delay).await;
         drop(stream);
     });
     None
@@ -243,7 +245,7 @@ async fn enforce_connection_rates(
 async fn wait_for_unreserved_descriptor(
     stream: TcpStream,
     info: &ListenerInfo,
-    warned: &mut Option<Instant>,
+    last_warning: &mut Option<Instant>,
 ) -> io::Result<TcpStream> {
     if !descriptors::is_reserved(&stream, info.privileged) {
         return Ok(stream);
@@ -256,21 +258,25 @@ async fn wait_for_unreserved_descriptor(
         drop(moved);
         warn_cannot_accept(
             info,
-            warned,
+            last_warning,
             &"the remaining file descriptors are reserved for logs",
         );
         tokio::time::sleep(ACCEPT_BACKOFF).await;
     }
 }
 
-fn warn_cannot_accept(info: &ListenerInfo, warned: &mut Option<Instant>, why: &dyn fmt::Display) {
-    if warned.is_some_and(|at| at.elapsed() < WARNING_INTERVAL) {
+fn warn_cannot_accept(
+    info: &ListenerInfo,
+    last_warning: &mut Option<Instant>,
+    reason: &dyn fmt::Display,
+) {
+    if last_warning.is_some_and(|at| at.elapsed() < WARNING_INTERVAL) {
         return;
     }
-    *warned = Some(Instant::now());
-    let limit = descriptors::limit();
+    *last_warning = Some(Instant::now());
+    let limit = descriptors::open_files_limit();
     warn!(
-        "new connections to listener {} wait: {why}. This process may have {limit} open files. \
+        "new connections to listener {} wait: {reason}. This process may have {limit} open files. \
          Raise the limit (ulimit -n, LimitNOFILE of systemd), or close connections",
         info.name
     );
@@ -322,13 +328,8 @@ mod tests {
         configure(&listener, &settings).expect("configured");
         let address = listener.local_addr().expect("an address");
         // Linux queues one more than the backlog. Further attempts are dropped rather than refused.
-        let in_time = |_| TcpStream::connect_timeout(&address, Duration::from_millis(200)).ok();
-        let waiting: Vec<TcpStream> = (0..6).map_while(in_time).collect();
+        let try_connect = |_| TcpStream::connect_timeout(&address, Duration::from_millis(200)).ok();
+        let waiting: Vec<TcpStream> = (0..6).map_while(try_connect).collect();
         assert_eq!(waiting.len(), 3);
     }
 }
-// RENAME all own bound_endpoint
-// RENAME all warned last_warning
-// RENAME all refusal close_delay
-// RENAME all why reason
-// RENAME all in_time try_connect

@@ -158,7 +158,7 @@ impl Driver {
             .enable_all()
             .build()?;
         let (control_handle, control) = control_runtime()?;
-        let mut firsts: Vec<_> = hosted
+        let mut initial_outputs: Vec<_> = hosted
             .iter_mut()
             .map(|hosted| std::mem::take(&mut hosted.initial_outputs))
             .collect();
@@ -173,11 +173,11 @@ impl Driver {
         for host in &shared.settings().prefetched_hosts {
             shared.connector().dialer.prefetch(host);
         }
-        for (hosted, out) in shared.nodes().iter().zip(&mut firsts) {
+        for (hosted, out) in shared.nodes().iter().zip(&mut initial_outputs) {
             let now = shared.now();
             hosted.call_node("the first tick", |node| node.tick(now, out));
         }
-        for (index, mut out) in firsts.into_iter().enumerate() {
+        for (index, mut out) in initial_outputs.into_iter().enumerate() {
             timer::start(&shared, index)?;
             shared.execute(index, &mut out, None);
         }
@@ -240,4 +240,3 @@ impl Driver {
 
 #[cfg(test)]
 mod tests;
-// RENAME all firsts initial_outputs

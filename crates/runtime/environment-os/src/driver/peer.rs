@@ -133,15 +133,15 @@ impl PeerTask {
             self.machine.on_dial_failed(&CallError::Disconnected);
         }
         let now = self.shared.now().instant;
-        let any = must_disconnect || !self.calls.is_empty();
+        let progressed = must_disconnect || !self.calls.is_empty();
         for call in self.calls.drain(..) {
             self.machine.call(now, call);
         }
-        any
+        progressed
     }
 
     fn poll_actions(&mut self, cx: &mut Context<'_>) -> bool {
-        let mut any = false;
+        let mut progressed = false;
         loop {
             match self.machine.next_action(self.shared.now().instant) {
                 PeerAction::Wait => break,
@@ -155,8 +155,10 @@ impl PeerTask {
                     }
                 }
                 PeerAction::Reauthenticate => {
-                    if let Some(login) = self.shared.sasl_client_for(self.node, self.key.role) {
-                        self.machine.authenticate(self.shared.now().instant, login);
+                    if let Some(sasl_client) = self.shared.sasl_client_for(self.node, self.key.role)
+                    {
+                        self.machine
+                            .authenticate(self.shared.now().instant, sasl_client);
                     }
                 }
                 PeerAction::Dial => {
@@ -169,37 +171,37 @@ impl PeerTask {
                     self.failed_dials = self.failed_dials.wrapping_add(1);
                 }
             }
-            any = true;
+            progressed = true;
         }
         if let Some(dialling) = &mut self.dialling
             && let Poll::Ready(outcome) = dialling.as_mut().poll(cx)
         {
-            any = true;
+            progressed = true;
             self.dialling = None;
             match outcome {
                 Ok((stream, address_change)) => {
-                    let login = match &stream {
+                    let sasl_client = match &stream {
                         Stream::Memory(_) => None,
                         _ => self.shared.sasl_client_for(self.node, self.key.role),
                     };
                     self.stream = Some((stream, address_change));
                     let now = self.shared.now().instant;
-                    self.machine.on_connected(now, login);
+                    self.machine.on_connected(now, sasl_client);
                 }
                 Err(error) => self.machine.on_dial_failed(&error),
             }
         }
-        any
+        progressed
     }
 
     fn deliver_outcomes(&mut self) -> bool {
-        let mut any = false;
-        if let Some(why) = self.machine.take_authentication_error() {
+        let mut progressed = false;
+        if let Some(reason) = self.machine.take_authentication_error() {
             let connector = self.shared.connector();
-            connector.on_authentication_failure(&self.key.endpoint, &why);
+            connector.on_authentication_failure(&self.key.endpoint, &reason);
         }
         while let Some((id, outcome)) = self.machine.next_outcome() {
-            any = true;
+            progressed = true;
             let (now, out) = (self.shared.now(), &mut self.out);
             let hosted = self.shared.node(self.node);
             hosted.call_node("the response to a call", |node| {
@@ -207,7 +209,7 @@ impl PeerTask {
             });
             self.shared.execute(self.node, &mut self.out, None);
         }
-        any
+        progressed
     }
 
     fn poll_io(&mut self, cx: &mut Context<'_>) -> io::Result<bool> {
@@ -217,18 +219,18 @@ impl PeerTask {
         if let Poll::Ready(error) = address_change.as_mut().poll(cx) {
             return Err(error);
         }
-        let mut any = false;
+        let mut progressed = false;
         while !self.machine.writer().is_empty() {
             match stream.poll_send(cx, self.machine.writer()) {
                 Poll::Ready(sent) => self.machine.on_written(self.shared.now().instant, sent?),
                 Poll::Pending => break,
             }
-            any = true;
+            progressed = true;
         }
         // Flush any data that TLS has buffered.
         let _ = stream.poll_flush(cx)?;
         if stream.poll_readable(cx).is_pending() {
-            return Ok(any);
+            return Ok(progressed);
         }
         if let Some(bytes) = self.machine.buffer_bytes_wanted() {
             self.machine.give_buffer(buffers::acquire(bytes));
@@ -241,7 +243,7 @@ impl PeerTask {
                 Ok(true)
             }
             Poll::Ready(Err(error)) => Err(error),
-            Poll::Pending => Ok(any),
+            Poll::Pending => Ok(progressed),
         }
     }
 
@@ -313,6 +315,3 @@ impl Future for PeerTask {
         }
     }
 }
-// RENAME all any progressed
-// RENAME all why reason
-// RENAME all login sasl_client

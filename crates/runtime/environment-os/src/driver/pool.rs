@@ -24,8 +24,7 @@ struct Queue {
 #[derive(Default)]
 struct Pool {
     queue: Mutex<Queue>,
-    // RENAME arrived job_available
-    arrived: Condvar,
+    job_available: Condvar,
 }
 
 /// One pool per disk, for one kind of work.
@@ -50,7 +49,7 @@ impl Pools {
         let mut queue = lock(&pool.queue);
         queue.jobs.push_back(Box::new(job));
         if queue.idle >= queue.jobs.len() {
-            pool.arrived.notify_one();
+            pool.job_available.notify_one();
         } else if queue.threads < self.parallelism {
             queue.threads += 1;
             let running = pool.clone();
@@ -72,7 +71,7 @@ impl Pools {
     pub(super) fn stop(&self) {
         for pool in lock(&self.pools).values() {
             lock(&pool.queue).stopped = true;
-            pool.arrived.notify_all();
+            pool.job_available.notify_all();
         }
     }
 }
@@ -95,13 +94,13 @@ impl Pool {
                 return None;
             }
             queue.idle += 1;
-            let (again, waited) = self
-                .arrived
+            let (relocked, wait_result) = self
+                .job_available
                 .wait_timeout(queue, IDLE_TIMEOUT)
                 .unwrap_or_else(PoisonError::into_inner);
-            queue = again;
+            queue = relocked;
             queue.idle -= 1;
-            if waited.timed_out() && queue.jobs.is_empty() {
+            if wait_result.timed_out() && queue.jobs.is_empty() {
                 queue.threads -= 1;
                 return None;
             }
@@ -143,5 +142,3 @@ mod tests {
         pools.stop();
     }
 }
-// RENAME all again relocked
-// RENAME all waited wait_result

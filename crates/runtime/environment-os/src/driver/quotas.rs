@@ -241,26 +241,26 @@ impl Quotas {
 
     fn try_acquire_slot(self: &Arc<Self>, listener: &Arc<str>, address: IpAddr) -> SlotResult {
         let mut counts = lock(&self.counts);
-        let (now, spared) = (Instant::now(), self.is_protected_listener(listener));
+        let (now, is_protected) = (Instant::now(), self.is_protected_listener(listener));
         let limit = counts.quota.total;
-        if !spared && counts.open >= limit {
-            if let Some(left_out) = counts.waiting_log.try_log(now) {
+        if !is_protected && counts.open >= limit {
+            if let Some(suppressed_count) = counts.waiting_log.try_log(now) {
                 warn!(
-                    %listener, suppressed = left_out,
+                    %listener, suppressed = suppressed_count,
                     "new connections wait: {limit} are open, the limit of max.connections. Raise \
                      it, or close connections"
                 );
             }
             return SlotResult::Full;
         }
-        let own = counts.overrides.get(&address).copied();
-        let limit = own.unwrap_or(counts.quota.per_ip);
-        let open = counts.by_address.get(&(address, spared)).copied();
+        let override_limit = counts.overrides.get(&address).copied();
+        let limit = override_limit.unwrap_or(counts.quota.per_ip);
+        let open = counts.by_address.get(&(address, is_protected)).copied();
         let open = open.unwrap_or_default();
         if open >= limit {
-            if let Some(left_out) = counts.rejection_log.try_log(now) {
+            if let Some(suppressed_count) = counts.rejection_log.try_log(now) {
                 warn!(
-                    %listener, suppressed = left_out,
+                    %listener, suppressed = suppressed_count,
                     "connection refused: {address} has {open} open connections, the limit of \
                      max.connections.per.ip or its overrides. Raise it, or close connections"
                 );
@@ -268,12 +268,12 @@ impl Quotas {
             return SlotResult::Rejected;
         }
         counts.open += 1;
-        counts.by_address.insert((address, spared), open + 1);
+        counts.by_address.insert((address, is_protected), open + 1);
         counts.close_excess();
         SlotResult::Open(Slot {
             quotas: self.clone(),
             address,
-            is_protected: spared,
+            is_protected,
             connection: None,
         })
     }
@@ -286,14 +286,19 @@ impl Counts {
         if excess == 0 {
             return;
         }
-        let (ending, mut others): (Vec<_>, Vec<_>) = self
+        let (already_closing, mut others): (Vec<_>, Vec<_>) = self
             .clients
             .values()
             .partition(|client| client.is_closing());
-        let wanted = excess.saturating_sub(ending.len()).min(others.len());
-        if wanted > 0 {
-            others.select_nth_unstable_by_key(wanted - 1, |client| client.last_used());
-            others.iter().take(wanted).for_each(|client| client.close());
+        let evict_count = excess
+            .saturating_sub(already_closing.len())
+            .min(others.len());
+        if evict_count > 0 {
+            others.select_nth_unstable_by_key(evict_count - 1, |client| client.last_used());
+            others
+                .iter()
+                .take(evict_count)
+                .for_each(|client| client.close());
         }
     }
 }
@@ -309,21 +314,25 @@ mod tests {
     use super::*;
 
     /// Returns the name of the inter-broker listener or the client listener.
-    fn listener(spared: bool) -> Arc<str> {
-        if spared { "INTERNAL" } else { "PLAINTEXT" }.into()
+    fn listener(is_protected: bool) -> Arc<str> {
+        if is_protected {
+            "INTERNAL"
+        } else {
+            "PLAINTEXT"
+        }
+        .into()
     }
 
     fn quotas(quota: Quota) -> Arc<Quotas> {
         Quotas::new(quota, Some("INTERNAL".into()), 2)
     }
 
-    fn address(last: u8) -> IpAddr {
-        [127, 0, 0, last].into()
+    fn address(last_octet: u8) -> IpAddr {
+        [127, 0, 0, last_octet].into()
     }
 
-    // RENAME opened open_slot
-    fn opened(quotas: &Arc<Quotas>, spared: bool, last: u8) -> Slot {
-        match quotas.try_acquire_slot(&listener(spared), address(last)) {
+    fn open_slot(quotas: &Arc<Quotas>, is_protected: bool, last_octet: u8) -> Slot {
+        match quotas.try_acquire_slot(&listener(is_protected), address(last_octet)) {
             SlotResult::Open(slot) => slot,
             SlotResult::Full => panic!("the connection has to wait"),
             SlotResult::Rejected => panic!("the connection was rejected"),
@@ -336,7 +345,7 @@ mod tests {
             total: 2,
             ..Quota::default()
         });
-        let clients = [opened(&quotas, false, 1), opened(&quotas, false, 1)];
+        let clients = [open_slot(&quotas, false, 1), open_slot(&quotas, false, 1)];
         let waits = |quotas: &Arc<Quotas>| {
             matches!(
                 quotas.try_acquire_slot(&listener(false), address(1)),
@@ -344,7 +353,7 @@ mod tests {
             )
         };
         assert!(waits(&quotas));
-        drop(opened(&quotas, true, 1));
+        drop(open_slot(&quotas, true, 1));
         assert!(waits(&quotas));
         drop(clients);
         assert!(!waits(&quotas));
@@ -360,13 +369,13 @@ mod tests {
         let mailboxes = [5, 3, 4].map(|used| {
             let mailbox = Arc::new(Mailbox::default());
             mailbox.mark_used(types::Instant(used));
-            let mut slot = opened(&quotas, false, 1);
+            let mut slot = open_slot(&quotas, false, 1);
             slot.attach(ConnectionId(used), &mailbox);
             slots.push(slot);
             mailbox
         });
         let closing = || mailboxes.each_ref().map(|mailbox| mailbox.is_closing());
-        slots.push(opened(&quotas, true, 2));
+        slots.push(open_slot(&quotas, true, 2));
         assert_eq!(closing(), [false, true, false]);
         quotas.set(Quota {
             total: 2,
@@ -383,40 +392,32 @@ mod tests {
             ..Quota::default()
         };
         let quotas = quotas(quota.clone());
-        let refused = |spared, last| {
+        let is_rejected = |is_protected, last_octet| {
             matches!(
-                quotas.try_acquire_slot(&listener(spared), address(last)),
+                quotas.try_acquire_slot(&listener(is_protected), address(last_octet)),
                 SlotResult::Rejected
             )
         };
-        let mut open = vec![opened(&quotas, false, 1), opened(&quotas, false, 2)];
-        assert!(refused(false, 1));
-        open.push(opened(&quotas, true, 1));
-        assert!(refused(true, 1));
-        open.push(opened(&quotas, false, 2));
-        assert!(refused(false, 2));
+        let mut open = vec![open_slot(&quotas, false, 1), open_slot(&quotas, false, 2)];
+        assert!(is_rejected(false, 1));
+        open.push(open_slot(&quotas, true, 1));
+        assert!(is_rejected(true, 1));
+        open.push(open_slot(&quotas, false, 2));
+        assert!(is_rejected(false, 2));
         quotas.add_resolved_override(&quota, "broker2", &[address(3)]);
-        assert!(refused(false, 3));
+        assert!(is_rejected(false, 3));
         quotas.set(Quota::default());
         quotas.add_resolved_override(&quota, "broker2", &[address(3)]);
-        assert!(!refused(false, 1) && !refused(false, 3));
+        assert!(!is_rejected(false, 1) && !is_rejected(false, 3));
     }
 
     #[test]
     fn repeated_log_lines_are_rate_limited() {
-        let (mut rarely, start) = (LogRateLimiter::default(), Instant::now());
-        assert_eq!(rarely.try_log(start), Some(0));
-        assert_eq!(rarely.try_log(start), None);
-        assert_eq!(rarely.try_log(start + LOG_INTERVAL / 2), None);
-        assert_eq!(rarely.try_log(start + LOG_INTERVAL), Some(2));
-        assert_eq!(rarely.try_log(start + 2 * LOG_INTERVAL), Some(0));
+        let (mut limiter, start) = (LogRateLimiter::default(), Instant::now());
+        assert_eq!(limiter.try_log(start), Some(0));
+        assert_eq!(limiter.try_log(start), None);
+        assert_eq!(limiter.try_log(start + LOG_INTERVAL / 2), None);
+        assert_eq!(limiter.try_log(start + LOG_INTERVAL), Some(2));
+        assert_eq!(limiter.try_log(start + 2 * LOG_INTERVAL), Some(0));
     }
 }
-// RENAME all spared is_protected
-// RENAME all left_out suppressed_count
-// RENAME all own override_limit
-// RENAME all wanted evict_count
-// RENAME all ending already_closing
-// RENAME all rarely limiter
-// RENAME all refused is_rejected
-// RENAME all last last_octet

@@ -73,7 +73,7 @@ pub(super) fn start(
             shared.now().instant,
         );
         let sleep = Box::pin(tokio::time::sleep(Duration::ZERO));
-        let mut serving = ConnectionTask {
+        let mut task = ConnectionTask {
             shared: shared.clone(),
             node,
             machine,
@@ -81,15 +81,15 @@ pub(super) fn start(
             mailbox,
             sleep,
             sleeps_until: Instant::NEVER,
-            warming: CacheWarmer::default(),
+            cache_warmer: CacheWarmer::default(),
             is_flushed: true,
             out: Vec::new(),
             replies: Vec::new(),
         };
-        let ended = (&mut serving).await;
-        serving.stream.shutdown().await;
-        log_close(&shared, &client, &serving.machine, ended);
-        drop(serving);
+        let result = (&mut task).await;
+        task.stream.shutdown().await;
+        log_close(&shared, &client, &task.machine, result);
+        drop(task);
         drop(slot);
         shared.connections().remove(id);
         shared.on(node, Event::Disconnected(id), None);
@@ -101,10 +101,10 @@ pub(super) fn start(
 fn identify_client(shared: &Shared, client: &NewClient<'_>, stream: &Stream) -> Option<Principal> {
     let principal = stream.principal(&client.listener.names);
     match &principal {
-        Err(why) => {
+        Err(reason) => {
             let now = shared.now().instant;
-            client.audit_rejection(now, why);
-            client.log_failure(now, &format_args!("connection closed: {why}"));
+            client.audit_rejection(now, reason);
+            client.log_failure(now, &format_args!("connection closed: {reason}"));
         }
         // On a SASL listener, the client authenticates later.
         Ok(principal) if client.listener.has_sasl || *principal == Principal::anonymous() => {}
@@ -135,10 +135,10 @@ fn log_close(
     shared: &Shared,
     client: &NewClient<'_>,
     connection: &Connection,
-    ended: io::Result<()>,
+    result: io::Result<()>,
 ) {
     let info = connection.info();
-    match (ended, connection.closing()) {
+    match (result, connection.closing()) {
         (_, Some(reason @ CloseReason::Idle(_))) => {
             debug!(listener = %info.listener, host = %info.host, "connection closed: {reason}");
         }
@@ -163,14 +163,14 @@ async fn accept_tls(shared: &Shared, client: &NewClient<'_>, stream: Stream) -> 
         (Stream::Tcp(plain), Some(tls)) => match tls.accept(plain.socket).await {
             Ok(stream) => Some(Stream::Tls(Box::new(stream))),
             Err(FailedHandshake {
-                reason: why,
+                reason,
                 is_untrusted,
             }) => {
                 let now = shared.now().instant;
                 if is_untrusted {
-                    client.audit_rejection(now, &why);
+                    client.audit_rejection(now, &reason);
                 }
-                client.log_failure(now, &format_args!("TLS handshake failed: {why}"));
+                client.log_failure(now, &format_args!("TLS handshake failed: {reason}"));
                 None
             }
         },
@@ -187,8 +187,7 @@ struct ConnectionTask {
     sleep: Pin<Box<Sleep>>,
     /// When `sleep` fires, on the node's clock.
     sleeps_until: Instant,
-    // RENAME warming cache_warmer
-    warming: CacheWarmer,
+    cache_warmer: CacheWarmer,
     /// Whether all written data has been passed to the kernel.
     is_flushed: bool,
     out: Vec<Output>,
@@ -197,11 +196,10 @@ struct ConnectionTask {
 
 impl ConnectionTask {
     /// Passes all complete requests to the node. Returns whether there were any.
-    // RENAME handle handle_requests
-    fn handle(&mut self) -> bool {
-        let mut any = false;
+    fn handle_requests(&mut self) -> bool {
+        let mut progressed = false;
         while let Some((id, request)) = self.machine.next_request() {
-            any = true;
+            progressed = true;
             let (now, info, out) = (self.shared.now(), self.machine.info(), &mut self.out);
             self.mailbox.mark_used(now.instant);
             let hosted = self.shared.node(self.node);
@@ -215,15 +213,15 @@ impl ConnectionTask {
                     .execute(self.node, &mut self.out, Some(&mut self.machine));
             }
         }
-        any
+        progressed
     }
 
     fn send(&mut self, cx: &mut Context<'_>) -> io::Result<bool> {
-        let mut any = false;
+        let mut progressed = false;
         while !self.machine.writer().is_empty() {
             let readers = self.shared.readers();
             if !self
-                .warming
+                .cache_warmer
                 .is_warm(self.machine.writer(), readers, cx.waker())
             {
                 break;
@@ -232,11 +230,11 @@ impl ConnectionTask {
                 Poll::Ready(sent) => self.machine.on_written(self.shared.now().instant, sent?),
                 Poll::Pending => break,
             }
-            self.warming.reset();
-            any = true;
+            self.cache_warmer.reset();
+            progressed = true;
         }
         self.is_flushed = self.stream.poll_flush(cx)?.is_ready();
-        Ok(any)
+        Ok(progressed)
     }
 
     /// Reads once and returns whether it made progress, or `None` if the client has closed the
@@ -302,7 +300,7 @@ impl Future for ConnectionTask {
     fn poll(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Self::Output> {
         let this = self.get_mut();
         loop {
-            let mut progress = this.handle();
+            let mut progress = this.handle_requests();
             progress |= this.send(cx)?;
             if this.machine.closing().is_some() {
                 return Poll::Ready(Ok(()));
@@ -353,7 +351,3 @@ mod tests {
         assert!(!is_unauthenticated(&info));
     }
 }
-// RENAME all why reason
-// RENAME all any progressed
-// RENAME all serving task
-// RENAME all ended result

@@ -73,15 +73,15 @@ impl HostedNode {
         operation: &str,
         call: impl FnOnce(&dyn Node) -> T,
     ) -> Option<T> {
-        let entered = panic::catch_unwind(AssertUnwindSafe(|| call(&*self.node)));
-        if entered.is_err() {
+        let result = panic::catch_unwind(AssertUnwindSafe(|| call(&*self.node)));
+        if result.is_err() {
             error!(
                 "{operation} caused a panic in the {}, which keeps running. This is a defect in \
                  Highwater: please report it with the panic message above",
                 self.name
             );
         }
-        entered.ok()
+        result.ok()
     }
 }
 
@@ -174,8 +174,8 @@ impl Connections {
     }
 
     fn shard(&self, id: ConnectionId) -> MutexGuard<'_, HashMap<ConnectionId, Arc<Mailbox>>> {
-        let place = usize::try_from(id.0 % SHARDS as u64).unwrap_or_default();
-        lock(self.shards.get(place).unwrap_or(&self.shards[0]))
+        let index = usize::try_from(id.0 % SHARDS as u64).unwrap_or_default();
+        lock(self.shards.get(index).unwrap_or(&self.shards[0]))
     }
 
     fn reply(&self, connection: ConnectionId, sequence: u64, reply: Reply) {
@@ -209,18 +209,18 @@ impl ChangeNotifier {
     }
 
     fn wait_until(&self, deadline: StdInstant, is_done: impl Fn() -> bool) -> bool {
-        let mut held = lock(&self.lock);
+        let mut guard = lock(&self.lock);
         loop {
             if is_done() {
                 return true;
             }
-            let left = deadline.saturating_duration_since(StdInstant::now());
-            if left.is_zero() {
+            let remaining = deadline.saturating_duration_since(StdInstant::now());
+            if remaining.is_zero() {
                 return false;
             }
-            held = self
+            guard = self
                 .condition
-                .wait_timeout(held, left)
+                .wait_timeout(guard, remaining)
                 .unwrap_or_else(PoisonError::into_inner)
                 .0;
         }
@@ -233,8 +233,7 @@ pub(super) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 
 /// Returns a node's initial connection limits. A privileged listener is exempt from
 /// `max.connections` only if clients have a separate listener.
-// RENAME quotas initial_quotas
-fn quotas(settings: &DriverSettings, listeners: &[BoundListener]) -> Arc<Quotas> {
+fn initial_quotas(settings: &DriverSettings, listeners: &[BoundListener]) -> Arc<Quotas> {
     let quota = Quota {
         total: settings.connections_max,
         per_ip: settings.connections_per_ip_max,
@@ -290,7 +289,7 @@ impl Shared {
         let mut listeners = Vec::new();
         let mut local = BTreeMap::new();
         for (index, hosted) in hosted.into_iter().enumerate() {
-            let quotas = quotas(&settings, &hosted.listeners);
+            let quotas = initial_quotas(&settings, &hosted.listeners);
             for bound in hosted.listeners {
                 local.extend(
                     bound
@@ -381,8 +380,7 @@ impl Shared {
         &self.connections
     }
 
-    // RENAME local find_local_listener
-    pub(super) fn local(&self, endpoint: &Endpoint) -> Option<(usize, ListenerInfo)> {
+    pub(super) fn find_local_listener(&self, endpoint: &Endpoint) -> Option<(usize, ListenerInfo)> {
         self.local.get(endpoint).cloned()
     }
 
@@ -457,13 +455,13 @@ impl Shared {
         self: &Arc<Self>,
         node: usize,
         event: Event,
-        own: Option<&mut server::Connection>,
+        current_connection: Option<&mut server::Connection>,
     ) {
         let mut out = Vec::new();
         let now = self.now();
         self.node(node)
             .call_node("an event", |node| node.on(now, event, &mut out));
-        self.execute(node, &mut out, own);
+        self.execute(node, &mut out, current_connection);
     }
 
     /// Executes a node's outputs. Replies to `current_connection`, which the calling task serves,
@@ -472,12 +470,14 @@ impl Shared {
         self: &Arc<Self>,
         node: usize,
         out: &mut Vec<Output>,
-        mut own: Option<&mut server::Connection>,
+        mut current_connection: Option<&mut server::Connection>,
     ) {
         for output in out.drain(..) {
             match output {
-                Output::Reply(id, reply) => match &mut own {
-                    Some(own) if own.id() == id.connection => own.complete(id.sequence, reply),
+                Output::Reply(id, reply) => match &mut current_connection {
+                    Some(current_connection) if current_connection.id() == id.connection => {
+                        current_connection.complete(id.sequence, reply)
+                    }
                     _ => self.connections.reply(id.connection, id.sequence, reply),
                 },
                 Output::Call(call) => peer::call(self, node, call),
@@ -535,26 +535,23 @@ impl Shared {
         &self.readers
     }
 
-    // RENAME local ended reason
-    pub(super) fn request_exit(&self, ended: ExitReason) {
-        lock(&self.exit_reason).get_or_insert(ended);
+    pub(super) fn request_exit(&self, reason: ExitReason) {
+        lock(&self.exit_reason).get_or_insert(reason);
         self.changed.notify();
     }
 
     /// Waits until a node is ready. Returns `false` if an exit has been requested.
-    // RENAME local ended is_exiting
     pub(super) fn wait_for_ready(&self) -> bool {
-        let ended = || lock(&self.exit_reason).is_some();
-        self.wait_until(|| self.ready.load(Ordering::Relaxed) || ended());
-        !ended()
+        let is_exiting = || lock(&self.exit_reason).is_some();
+        self.wait_until(|| self.ready.load(Ordering::Relaxed) || is_exiting());
+        !is_exiting()
     }
 
-    // RENAME local ended reason
     pub(super) fn wait_for_exit(&self) -> ExitReason {
         loop {
             self.wait_until(|| lock(&self.exit_reason).is_some());
-            if let Some(ended) = lock(&self.exit_reason).clone() {
-                return ended;
+            if let Some(reason) = lock(&self.exit_reason).clone() {
+                return reason;
             }
         }
     }
@@ -602,8 +599,3 @@ pub(super) fn exit_on_signals(shared: &Arc<Shared>) -> io::Result<()> {
     });
     Ok(())
 }
-// RENAME all own current_connection
-// RENAME all place index
-// RENAME all held guard
-// RENAME all entered result
-// RENAME all left remaining

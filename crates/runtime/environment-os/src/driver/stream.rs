@@ -42,11 +42,11 @@ impl Stream {
     /// Returns the principal of the client's certificate, or the anonymous principal if there is
     /// none. Fails if no rule maps the certificate to a name.
     pub(super) fn principal(&self, names: &NameRules) -> Result<Principal, String> {
-        let shown = match self {
+        let certificates = match self {
             Self::Tls(stream) => stream.get_ref().1.peer_certificates(),
             Self::Tcp(_) | Self::Memory(_) => None,
         };
-        match shown.and_then(|chain| chain.first()) {
+        match certificates.and_then(|chain| chain.first()) {
             Some(certificate) => {
                 let subject = tls::subject(certificate)
                     .ok_or("the subject of the client's certificate cannot be parsed")?;
@@ -158,7 +158,7 @@ impl PlaintextSocket {
                     .poll_write_vectored(cx, &slices[..filled])
                     .map(require_progress)
             }
-            Outgoing::File { range, written } => match file(range) {
+            Outgoing::File { range, written } => match as_os_file(range) {
                 Some(file) => poll_send_file(&self.socket, cx, file, range, written),
                 None => poll_copy(&mut self.socket, cx, writer, is_small),
             },
@@ -168,7 +168,7 @@ impl PlaintextSocket {
 
 /// Returns whether a range was written recently enough to be in the page cache.
 fn is_recent(range: &FileRange) -> bool {
-    file(range).is_some_and(|file| file.is_recent(range.position))
+    as_os_file(range).is_some_and(|file| file.is_recent(range.position))
 }
 
 fn require_progress(sent: io::Result<usize>) -> io::Result<u64> {
@@ -178,8 +178,7 @@ fn require_progress(sent: io::Result<usize>) -> io::Result<u64> {
     }
 }
 
-// RENAME file as_os_file
-fn file(range: &FileRange) -> Option<&OsFile> {
+fn as_os_file(range: &FileRange) -> Option<&OsFile> {
     range.source.as_any().downcast_ref()
 }
 
@@ -191,20 +190,20 @@ fn poll_send_file(
     range: &FileRange,
     written: u64,
 ) -> Poll<io::Result<u64>> {
-    let wanted = range.len - written;
+    let remaining = range.len - written;
     loop {
         ready!(stream.poll_write_ready(cx))?;
         let mut sent = 0;
         let outcome = stream.try_io(Interest::WRITABLE, || {
             let mut position = range.position + written;
-            let count = usize::try_from(wanted).unwrap_or(usize::MAX);
+            let count = usize::try_from(remaining).unwrap_or(usize::MAX);
             sent = rustix::fs::sendfile(stream, file, Some(&mut position), count)? as u64;
             if sent == 0 {
                 return Err(io::ErrorKind::UnexpectedEof.into());
             }
             // A short write means that the socket is full, so another call would only return
             // `EAGAIN`.
-            if sent < wanted {
+            if sent < remaining {
                 Err(io::ErrorKind::WouldBlock.into())
             } else {
                 Ok(())
@@ -239,5 +238,3 @@ fn poll_copy(
             .map(require_progress)
     })
 }
-// RENAME all shown certificates
-// RENAME all wanted remaining

@@ -40,9 +40,8 @@ struct TestNode {
 }
 
 impl TestNode {
-    // RENAME local seen event
-    fn report(&self, seen: NodeEvent) {
-        let _ = lock(&self.events).send(seen);
+    fn report(&self, event: NodeEvent) {
+        let _ = lock(&self.events).send(event);
     }
 }
 
@@ -117,7 +116,6 @@ struct Fixture {
     _dir: tempfile::TempDir,
 }
 
-// RENAME local seen events
 fn start_fixture(settings: DriverSettings) -> Fixture {
     let dir = tempfile::tempdir().expect("a directory");
     let content: Vec<u8> = (0..5_000_000_u32)
@@ -150,8 +148,8 @@ fn start_fixture(settings: DriverSettings) -> Fixture {
         port: 1,
     });
     let port = bound.address().port();
-    let (sender, seen) = channel();
-    let toy = TestNode {
+    let (sender, events) = channel();
+    let node = TestNode {
         parked: Mutex::default(),
         events: Mutex::new(sender),
         file: file.clone(),
@@ -159,7 +157,7 @@ fn start_fixture(settings: DriverSettings) -> Fixture {
     };
     let hosted = HostedNodeSpec {
         name: "toy",
-        node: Arc::new(toy),
+        node: Arc::new(node),
         initial_outputs: Vec::new(),
         listeners: vec![bound],
         uses_control_thread: false,
@@ -170,7 +168,7 @@ fn start_fixture(settings: DriverSettings) -> Fixture {
     Fixture {
         driver,
         port,
-        events: seen,
+        events,
         file,
         content,
         _dir: dir,
@@ -217,11 +215,11 @@ impl Fixture {
     }
 }
 
-fn request(word: u8, tag: u32, len: usize) -> Vec<u8> {
+fn request(command: u8, tag: u32, len: usize) -> Vec<u8> {
     // Use the Produce API key, so that several requests can be in flight.
     let mut request = vec![0, 0, 0, 2];
     request.extend(tag.to_be_bytes());
-    request.push(word);
+    request.push(command);
     request.resize(len.max(9), b'.');
     request
 }
@@ -250,9 +248,9 @@ fn is_closed(stream: &mut TcpStream) -> bool {
 
 #[test]
 fn responses_are_sent_in_request_order() {
-    let running = start_fixture(DriverSettings::default());
-    let mut first = running.dial();
-    let words = [
+    let fixture = start_fixture(DriverSettings::default());
+    let mut first = fixture.dial();
+    let commands = [
         (b'e', 0, 9),
         (b'p', 1, 100),
         (b'n', 2, 9),
@@ -260,21 +258,25 @@ fn responses_are_sent_in_request_order() {
         (b'p', 4, 5000),
         (b'e', 5, 9),
     ];
-    for (word, tag, len) in words {
+    for (command, tag, len) in commands {
         first
-            .write_all(&framed(&request(word, tag, len)))
+            .write_all(&framed(&request(command, tag, len)))
             .expect("sent");
     }
     assert_eq!(receive(&mut first), request(b'e', 0, 9));
-    running.next();
-    running.next();
-    let mut second = running.dial();
+    fixture.next();
+    fixture.next();
+    let mut second = fixture.dial();
     second
         .write_all(&framed(&request(b'r', 9, 9)))
         .expect("sent");
     assert_eq!(receive(&mut second), request(b'r', 9, 9));
-    for (word, tag, len) in words.into_iter().skip(1).filter(|(word, ..)| *word != b'n') {
-        assert_eq!(receive(&mut first), request(word, tag, len));
+    for (command, tag, len) in commands
+        .into_iter()
+        .skip(1)
+        .filter(|(command, ..)| *command != b'n')
+    {
+        assert_eq!(receive(&mut first), request(command, tag, len));
     }
     // Release a parked request from its own connection.
     first
@@ -286,12 +288,12 @@ fn responses_are_sent_in_request_order() {
     assert_eq!(receive(&mut first), request(b'p', 6, 9));
     assert_eq!(receive(&mut first), request(b'r', 7, 9));
     drop((first, second));
-    assert!(running.driver.stop(TIMEOUT));
+    assert!(fixture.driver.stop(TIMEOUT));
 }
 
 #[test]
 fn invalid_request_closes_connection_after_earlier_responses() {
-    let running = start_fixture(DriverSettings::default());
+    let fixture = start_fixture(DriverSettings::default());
     for bad in [
         (-1_i32).to_be_bytes().to_vec(),
         vec![0; 4],
@@ -299,28 +301,28 @@ fn invalid_request_closes_connection_after_earlier_responses() {
         framed(&request(b'?', 0, 9)),
         framed(&request(b'd', 0, 9)),
     ] {
-        let mut stream = running.dial();
+        let mut stream = fixture.dial();
         stream
             .write_all(&[framed(&request(b'e', 7, 9)), bad].concat())
             .expect("sent");
         assert_eq!(receive(&mut stream), request(b'e', 7, 9));
         assert!(is_closed(&mut stream));
-        assert!(matches!(running.next(), NodeEvent::Disconnected(_)));
+        assert!(matches!(fixture.next(), NodeEvent::Disconnected(_)));
     }
 }
 
 #[test]
 fn slow_reader_and_partial_frame_do_not_block_other_clients() {
-    let running = start_fixture(DriverSettings::default());
-    let mut half = running.dial();
+    let fixture = start_fixture(DriverSettings::default());
+    let mut half = fixture.dial();
     half.write_all(&framed(&request(b'e', 1, 100_000))[..60_000])
         .expect("sent");
-    let mut slow = running.dial();
+    let mut slow = fixture.dial();
     for tag in 0..4 {
         slow.write_all(&framed(&request(b'f', tag, 9)))
             .expect("sent");
     }
-    let mut quick = running.dial();
+    let mut quick = fixture.dial();
     quick
         .write_all(&framed(&request(b'e', 1, 9)))
         .expect("sent");
@@ -328,7 +330,7 @@ fn slow_reader_and_partial_frame_do_not_block_other_clients() {
     for tag in 0..4 {
         let reply = receive(&mut slow);
         assert_eq!(reply[..9], request(b'f', tag, 9));
-        assert!(reply[9..] == running.content, "the content of the file");
+        assert!(reply[9..] == fixture.content, "the content of the file");
     }
     half.write_all(&framed(&request(b'e', 1, 100_000))[60_000..])
         .expect("sent");
@@ -337,16 +339,16 @@ fn slow_reader_and_partial_frame_do_not_block_other_clients() {
 
 #[test]
 fn disconnect_is_detected_while_response_is_pending() {
-    let running = start_fixture(DriverSettings::default());
-    let mut stream = running.dial();
+    let fixture = start_fixture(DriverSettings::default());
+    let mut stream = fixture.dial();
     stream
         .write_all(&framed(&request(b'p', 1, 9)))
         .expect("sent");
-    let NodeEvent::Parked(id) = running.next() else {
+    let NodeEvent::Parked(id) = fixture.next() else {
         panic!("expected a parked request")
     };
     stream.shutdown(Shutdown::Both).expect("shut");
-    assert_eq!(running.next(), NodeEvent::Disconnected(id.connection));
+    assert_eq!(fixture.next(), NodeEvent::Disconnected(id.connection));
 }
 
 /// Sends an echo request and checks the response.
@@ -358,51 +360,50 @@ fn echo(stream: &mut TcpStream) {
 
 #[test]
 fn connection_above_per_ip_limit_is_closed() {
-    let running = start_fixture(DriverSettings {
+    let fixture = start_fixture(DriverSettings {
         connections_per_ip_max: 2,
         ..DriverSettings::default()
     });
-    let mut streams = [running.dial(), running.dial()];
+    let mut streams = [fixture.dial(), fixture.dial()];
     streams.iter_mut().for_each(echo);
-    assert!(is_closed(&mut running.dial()));
+    assert!(is_closed(&mut fixture.dial()));
     drop(streams);
-    running.next();
-    running.next();
-    echo(&mut running.dial());
+    fixture.next();
+    fixture.next();
+    echo(&mut fixture.dial());
 }
 
 #[test]
-// RENAME local seen events
 fn connection_above_total_limit_waits_for_free_slot() {
-    let running = start_fixture(DriverSettings {
+    let fixture = start_fixture(DriverSettings {
         connections_max: 2,
         ..DriverSettings::default()
     });
-    let mut streams = [running.dial(), running.dial()];
+    let mut streams = [fixture.dial(), fixture.dial()];
     streams.iter_mut().for_each(echo);
-    let mut third = running.dial();
+    let mut third = fixture.dial();
     third
         .write_all(&framed(&request(b'p', 3, 9)))
         .expect("sent");
     let [first, mut second] = streams;
     echo(&mut second);
     assert!(
-        running.events.try_recv().is_err(),
+        fixture.events.try_recv().is_err(),
         "the third connection must wait"
     );
     drop(first);
-    let mut seen = [running.next(), running.next()];
-    seen.sort_by_key(|seen| matches!(seen, NodeEvent::Parked(_)));
+    let mut events = [fixture.next(), fixture.next()];
+    events.sort_by_key(|events| matches!(events, NodeEvent::Parked(_)));
     assert!(matches!(
-        seen,
+        events,
         [NodeEvent::Disconnected(_), NodeEvent::Parked(_)]
     ));
 }
 
 #[test]
 fn lowering_connection_limit_closes_least_recently_used() {
-    let running = start_fixture(DriverSettings::default());
-    let mut streams = [running.dial(), running.dial(), running.dial()];
+    let fixture = start_fixture(DriverSettings::default());
+    let mut streams = [fixture.dial(), fixture.dial(), fixture.dial()];
     streams.iter_mut().for_each(echo);
     echo(&mut streams[0]);
     let limit = Output::LimitConnections {
@@ -410,7 +411,7 @@ fn lowering_connection_limit_closes_least_recently_used() {
         per_ip: usize::MAX,
         per_ip_overrides: [("localhost".to_owned(), 5)].into(),
     };
-    running.driver.execute(0, vec![limit]);
+    fixture.driver.execute(0, vec![limit]);
     assert!(is_closed(&mut streams[1]));
     echo(&mut streams[2]);
     echo(&mut streams[0]);
@@ -420,8 +421,8 @@ fn lowering_connection_limit_closes_least_recently_used() {
 fn idle_connection_is_closed() {
     let mut settings = DriverSettings::default();
     settings.connection_limits.idle_timeout = Duration::from_millis(20);
-    let running = start_fixture(settings);
-    let mut stream = running.dial();
+    let fixture = start_fixture(settings);
+    let mut stream = fixture.dial();
     assert!(is_closed(&mut stream));
 }
 
@@ -431,13 +432,13 @@ fn requests_above_memory_limit_wait_and_then_complete() {
         request_bytes_in_flight_max: 300_000,
         ..DriverSettings::default()
     };
-    let running = start_fixture(settings);
-    let mut streams: Vec<_> = (0..8).map(|_| running.dial()).collect();
+    let fixture = start_fixture(settings);
+    let mut streams: Vec<_> = (0..8).map(|_| fixture.dial()).collect();
     let large = framed(&request(b'e', 1, 250_000));
     for stream in &mut streams {
         stream.write_all(&large[..200_000]).expect("sent");
     }
-    let mut small = running.dial();
+    let mut small = fixture.dial();
     small
         .write_all(&framed(&request(b'e', 1, 9)))
         .expect("sent");
@@ -454,24 +455,23 @@ fn requests_above_memory_limit_wait_and_then_complete() {
 }
 
 #[test]
-// RENAME local seen events
 fn calls_work_over_tcp_and_in_memory_and_report_failures() {
-    let running = start_fixture(DriverSettings::default());
+    let fixture = start_fixture(DriverSettings::default());
     let mut expected = Vec::new();
     for (id, lane, host, port) in [
-        (0, Lane::Fetch, "127.0.0.1", running.port),
+        (0, Lane::Fetch, "127.0.0.1", fixture.port),
         (1, Lane::Fetch, "here", 1),
         (2, Lane::Control, "here", 1),
-        (3, Lane::Fetch, "localhost", running.port),
+        (3, Lane::Fetch, "localhost", fixture.port),
     ] {
         let len = if id % 2 == 0 { 300_000 } else { 9 };
         // The echo must start with the correlation ID, like a real response.
         let mut request = request(b'e', 0, len);
         request[..4].copy_from_slice(&[0, 0, 0, id]);
         request[4..8].copy_from_slice(&[0, 0, 0, id]);
-        running.call(u64::from(id), lane, host, port, request.clone());
+        fixture.call(u64::from(id), lane, host, port, request.clone());
         assert_eq!(
-            running.next(),
+            fixture.next(),
             NodeEvent::CallCompleted(CallId(u64::from(id)), Ok(request.clone().into()))
         );
         expected.push(request);
@@ -481,49 +481,49 @@ fn calls_work_over_tcp_and_in_memory_and_report_failures() {
         .local_addr()
         .expect("known")
         .port();
-    running.call(9, Lane::Fetch, "127.0.0.1", free, request(b'e', 0, 9));
+    fixture.call(9, Lane::Fetch, "127.0.0.1", free, request(b'e', 0, 9));
     assert_eq!(
-        running.next(),
+        fixture.next(),
         NodeEvent::CallCompleted(CallId(9), Err(CallError::Refused))
     );
-    running.call(10, Lane::Forward, "here", 1, request(b'?', 0, 9));
-    let mut seen = [running.next(), running.next()];
-    seen.sort_by_key(|seen| matches!(seen, NodeEvent::Disconnected(_)));
+    fixture.call(10, Lane::Forward, "here", 1, request(b'?', 0, 9));
+    let mut events = [fixture.next(), fixture.next()];
+    events.sort_by_key(|events| matches!(events, NodeEvent::Disconnected(_)));
     assert_eq!(
-        seen[0],
+        events[0],
         NodeEvent::CallCompleted(CallId(10), Err(CallError::Disconnected))
     );
-    running
+    fixture
         .driver
-        .execute(0, vec![Output::Flush(JobId(4), vec![running.file.clone()])]);
-    assert_eq!(running.next(), NodeEvent::JobCompleted(JobId(4)));
-    running.driver.execute(0, vec![Output::Ready]);
-    assert!(running.driver.wait_for_ready());
-    running
+        .execute(0, vec![Output::Flush(JobId(4), vec![fixture.file.clone()])]);
+    assert_eq!(fixture.next(), NodeEvent::JobCompleted(JobId(4)));
+    fixture.driver.execute(0, vec![Output::Ready]);
+    assert!(fixture.driver.wait_for_ready());
+    fixture
         .driver
         .execute(0, vec![Output::Exit("enough".into())]);
-    assert_eq!(running.driver.wait(), ExitReason::Exit("enough".into()));
-    assert!(!running.driver.wait_for_ready());
+    assert_eq!(fixture.driver.wait(), ExitReason::Exit("enough".into()));
+    assert!(!fixture.driver.wait_for_ready());
 }
 
 #[test]
 fn call_without_response_times_out() {
-    let near = start_fixture(DriverSettings::default());
-    let far = start_fixture(DriverSettings::default());
+    let caller = start_fixture(DriverSettings::default());
+    let callee = start_fixture(DriverSettings::default());
     for (id, lane) in [(10, Lane::Control), (20, Lane::Fetch)] {
-        let mut answered = request(b'e', 1, 20);
+        let mut echo_request = request(b'e', 1, 20);
         // The echo must start with the correlation ID, like a real response.
-        answered.copy_within(4..8, 0);
-        near.call(id, lane, "127.0.0.1", far.port, answered.clone());
+        echo_request.copy_within(4..8, 0);
+        caller.call(id, lane, "127.0.0.1", callee.port, echo_request.clone());
         assert_eq!(
-            near.next(),
-            NodeEvent::CallCompleted(CallId(id), Ok(Bytes::from(answered)))
+            caller.next(),
+            NodeEvent::CallCompleted(CallId(id), Ok(Bytes::from(echo_request)))
         );
-        let patience = Duration::from_millis(200);
+        let timeout = Duration::from_millis(200);
         let parked = request(b'p', 2, 20);
-        near.call_within(patience, id + 1, lane, "127.0.0.1", far.port, parked);
+        caller.call_within(timeout, id + 1, lane, "127.0.0.1", callee.port, parked);
         let timed_out = NodeEvent::CallCompleted(CallId(id + 1), Err(CallError::TimedOut));
-        assert_eq!(near.next(), timed_out);
+        assert_eq!(caller.next(), timed_out);
     }
 }
 
@@ -587,27 +587,19 @@ impl Job for FlakyDirectory {
 fn flushes_and_jobs_wait_for_file_descriptors() {
     const ENFILE: i32 = 23;
     const EMFILE: i32 = 24;
-    let running = start_fixture(DriverSettings::default());
+    let fixture = start_fixture(DriverSettings::default());
     let directory = Arc::new(FlakyDirectory {
-        sibling: running.file.clone(),
+        sibling: fixture.file.clone(),
         failures_left: Mutex::new(vec![EMFILE, ENFILE, EMFILE]),
     });
-    let files = vec![running.file.clone(), directory.clone() as Arc<dyn File>];
+    let files = vec![fixture.file.clone(), directory.clone() as Arc<dyn File>];
     let flush = Output::Flush(JobId(1), files);
-    running.driver.execute(0, vec![flush]);
-    assert_eq!(running.next(), NodeEvent::JobCompleted(JobId(1)));
+    fixture.driver.execute(0, vec![flush]);
+    assert_eq!(fixture.next(), NodeEvent::JobCompleted(JobId(1)));
     assert_eq!(*lock(&directory.failures_left), [0; 0]);
     lock(&directory.failures_left).push(EMFILE);
     let job = Output::Run(JobId(2), directory.clone());
-    running.driver.execute(0, vec![job]);
-    assert_eq!(running.next(), NodeEvent::JobCompleted(JobId(2)));
+    fixture.driver.execute(0, vec![job]);
+    assert_eq!(fixture.next(), NodeEvent::JobCompleted(JobId(2)));
     assert_eq!(*lock(&directory.failures_left), [0; 0]);
 }
-// RENAME all running fixture
-// RENAME all toy node
-// RENAME all patience timeout
-// RENAME all answered echo_request
-// RENAME all word command
-// RENAME all words commands
-// RENAME all near caller
-// RENAME all far callee

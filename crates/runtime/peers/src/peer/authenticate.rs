@@ -11,38 +11,38 @@ use crate::sasl::{SaslExchange, SaslStep};
 
 impl Peer {
     /// Starts authentication. Calls wait until it completes.
-    pub fn authenticate(&mut self, now: Instant, attempt: SaslClient) {
-        self.sasl = Some(SaslExchange::new(attempt));
+    pub fn authenticate(&mut self, now: Instant, client: SaslClient) {
+        self.sasl = Some(SaslExchange::new(client));
         self.reauthenticate_at = Instant::NEVER;
         self.send_sasl_request(now);
     }
 
     fn send_sasl_request(&mut self, now: Instant) {
-        let correlation_id = self.correlation_id();
-        let question = self.sasl.as_ref().map(|it| it.next_request(correlation_id));
-        if let Some(frame) = question {
+        let correlation_id = self.allocate_correlation_id();
+        let request = self.sasl.as_ref().map(|it| it.next_request(correlation_id));
+        if let Some(frame) = request {
             let deadline = now + self.limits.dial_timeout;
             self.send_internal(RequestKind::Sasl, frame, correlation_id, deadline);
         }
     }
 
     pub(super) fn on_sasl_response(&mut self, now: Instant, response: Bytes) {
-        let Some(login) = &mut self.sasl else {
+        let Some(exchange) = &mut self.sasl else {
             return;
         };
-        match login.on_response(response) {
+        match exchange.on_response(response) {
             SaslStep::Continue => self.send_sasl_request(now),
             SaslStep::Done(lifetime_ms) => {
                 self.sasl = None;
                 if lifetime_ms > 0 {
                     // Kafka clients also re-authenticate from 85% of the session lifetime.
-                    let early = Duration::from_millis(lifetime_ms).mul_f64(0.85);
-                    self.reauthenticate_at = now + early;
+                    let delay = Duration::from_millis(lifetime_ms).mul_f64(0.85);
+                    self.reauthenticate_at = now + delay;
                 }
                 self.send_queued(now);
             }
-            SaslStep::Failed(why) => {
-                self.authentication_error = Some(why);
+            SaslStep::Failed(reason) => {
+                self.authentication_error = Some(reason);
                 self.fail_in_flight();
                 self.fail_queued();
                 self.state = State::Broken;
@@ -55,8 +55,3 @@ impl Peer {
         self.authentication_error.take()
     }
 }
-// RENAME all attempt client
-// RENAME all question request
-// RENAME all login exchange
-// RENAME all why reason
-// RENAME all early delay

@@ -18,18 +18,18 @@ fn peer_endpoint() -> Endpoint {
     }
 }
 
-fn peer(limits: Limits, known: &VersionCache) -> Peer {
-    Peer::new(Arc::new(limits), peer_endpoint(), known.clone(), NOW)
+fn peer(limits: Limits, cache: &VersionCache) -> Peer {
+    Peer::new(Arc::new(limits), peer_endpoint(), cache.clone(), NOW)
 }
 
-fn call_with_request(id: u64, question: Arc<dyn OutgoingRequest>, deadline: Instant) -> Call {
+fn call_with_request(id: u64, request: Arc<dyn OutgoingRequest>, deadline: Instant) -> Call {
     Call {
         id: CallId(id),
         peer: BrokerId(2),
         endpoint: peer_endpoint(),
         role: environment::Role::Broker,
         lane: environment::Lane::Client(0),
-        request: question,
+        request,
         deadline,
     }
 }
@@ -47,8 +47,8 @@ fn call(id: u64, correlation_id: i32, deadline: Instant) -> Call {
 
 /// Returns a call whose version is negotiated.
 fn heartbeat(id: u64, level: Option<MetadataVersion>) -> Call {
-    let question = crate::negotiated_request(BrokerHeartbeatRequest::default(), "test", level);
-    call_with_request(id, question, NOW + Duration::from_secs(5))
+    let request = crate::negotiated_request(BrokerHeartbeatRequest::default(), "test", level);
+    call_with_request(id, request, NOW + Duration::from_secs(5))
 }
 
 fn response(correlation_id: i32) -> Vec<u8> {
@@ -97,9 +97,9 @@ fn drain_requests(peer: &mut Peer) -> Vec<(ApiKey, i16, i32)> {
     let mut requests = Vec::new();
     while !all.is_empty() {
         let mut space = reader.read_buffer(None);
-        let some = all.len().min(space.remaining_mut());
-        space.put_slice(&all[..some]);
-        all.drain(..some);
+        let chunk = all.len().min(space.remaining_mut());
+        space.put_slice(&all[..chunk]);
+        all.drain(..chunk);
         while let Some(frame) = reader.next_frame().expect("whole") {
             let (header, _) = decode_request_header(frame).expect("a request");
             let api = ApiKey::from_code(header.api_key).expect("known");
@@ -127,9 +127,8 @@ fn versions_response(correlation_id: i32, highest: i16) -> Vec<u8> {
     [&len.to_be_bytes()[..], &frame].concat()
 }
 
-// RENAME connected connected_peer
-fn connected(known: &VersionCache, first: Call) -> Peer {
-    let mut peer = peer(Limits::default(), known);
+fn connected_peer(cache: &VersionCache, first: Call) -> Peer {
+    let mut peer = peer(Limits::default(), cache);
     peer.call(NOW, first);
     assert_eq!(peer.next_action(NOW), PeerAction::Dial);
     peer.on_connected(NOW, None);
@@ -138,8 +137,8 @@ fn connected(known: &VersionCache, first: Call) -> Peer {
 
 #[test]
 fn request_waits_for_api_versions_and_uses_highest_common_version() {
-    let known = VersionCache::default();
-    let mut peer = connected(&known, heartbeat(1, None));
+    let cache = VersionCache::default();
+    let mut peer = connected_peer(&cache, heartbeat(1, None));
     assert_eq!(drain_requests(&mut peer), [(ApiKey::ApiVersions, 3, 1)]);
     peer.call(NOW, heartbeat(2, None));
     peer.feed(NOW, &versions_response(1, 1));
@@ -153,17 +152,17 @@ fn request_waits_for_api_versions_and_uses_highest_common_version() {
 
 #[test]
 fn new_connection_uses_cached_versions() {
-    let known = VersionCache::default();
-    let mut first = connected(&known, heartbeat(1, None));
+    let cache = VersionCache::default();
+    let mut first = connected_peer(&cache, heartbeat(1, None));
     first.feed(NOW, &versions_response(1, 1));
-    let mut second = connected(&known, heartbeat(1, None));
+    let mut second = connected_peer(&cache, heartbeat(1, None));
     let expected = [(ApiKey::ApiVersions, 3, 1), (ApiKey::BrokerHeartbeat, 1, 2)];
     assert_eq!(drain_requests(&mut second), expected);
 }
 
 #[test]
 fn first_connection_uses_version_guaranteed_by_metadata_level() {
-    let mut peer = connected(
+    let mut peer = connected_peer(
         &VersionCache::default(),
         heartbeat(1, Some(MetadataVersion(29))),
     );
@@ -173,10 +172,10 @@ fn first_connection_uses_version_guaranteed_by_metadata_level() {
 
 #[test]
 fn request_to_downgraded_peer_is_retried_in_older_version() {
-    let known = VersionCache::default();
-    let mut before = connected(&known, heartbeat(1, None));
+    let cache = VersionCache::default();
+    let mut before = connected_peer(&cache, heartbeat(1, None));
     before.feed(NOW, &versions_response(1, 2));
-    let mut peer = connected(&known, heartbeat(7, None));
+    let mut peer = connected_peer(&cache, heartbeat(7, None));
     let expected = [(ApiKey::ApiVersions, 3, 1), (ApiKey::BrokerHeartbeat, 2, 2)];
     assert_eq!(drain_requests(&mut peer), expected);
     peer.feed(NOW, &versions_response(1, 1));
@@ -188,26 +187,26 @@ fn request_to_downgraded_peer_is_retried_in_older_version() {
         PeerAction::Dial
     );
     peer.on_connected(NOW, None);
-    let again: Vec<_> = drain_requests(&mut peer)
+    let retried: Vec<_> = drain_requests(&mut peer)
         .iter()
         .map(|(api, version, _)| (*api, *version))
         .collect();
     assert_eq!(
-        again,
+        retried,
         [(ApiKey::ApiVersions, 3), (ApiKey::BrokerHeartbeat, 1)]
     );
 }
 
 #[test]
 fn call_without_common_version_fails_as_unsupported() {
-    let mut peer = connected(&VersionCache::default(), heartbeat(1, None));
+    let mut peer = connected_peer(&VersionCache::default(), heartbeat(1, None));
     peer.feed(NOW, &versions_response(1, -1));
     assert_eq!(outcomes(&mut peer), [(1, Err(CallError::Unsupported))]);
 }
 
 #[test]
 fn disconnect_fails_calls_waiting_for_api_versions() {
-    let mut peer = connected(&VersionCache::default(), heartbeat(1, None));
+    let mut peer = connected_peer(&VersionCache::default(), heartbeat(1, None));
     peer.on_disconnected();
     assert_eq!(outcomes(&mut peer), [(1, Err(CallError::Disconnected))]);
 }
@@ -327,8 +326,8 @@ fn authenticating_peer() -> (Peer, i32) {
     let [(ApiKey::SaslHandshake, 1, id)] = drain_requests(&mut peer)[..] else {
         panic!("a call was sent before authentication");
     };
-    let agrees = framed(ApiKey::SaslHandshake, id, &SaslHandshakeResponse::default());
-    peer.feed(NOW, &agrees);
+    let handshake_response = framed(ApiKey::SaslHandshake, id, &SaslHandshakeResponse::default());
+    peer.feed(NOW, &handshake_response);
     let [(ApiKey::SaslAuthenticate, 1, id)] = drain_requests(&mut peer)[..] else {
         panic!("expected a SaslAuthenticate request");
     };
@@ -339,11 +338,11 @@ fn authenticating_peer() -> (Peer, i32) {
 fn calls_wait_for_authentication_and_reauthentication_is_scheduled() {
     use protocol::messages::sasl_authenticate::SaslAuthenticateResponse;
     let (mut peer, id) = authenticating_peer();
-    let lets_in = SaslAuthenticateResponse {
+    let success = SaslAuthenticateResponse {
         session_lifetime_ms: 100_000,
         ..SaslAuthenticateResponse::default()
     };
-    peer.feed(NOW, &framed(ApiKey::SaslAuthenticate, id, &lets_in));
+    peer.feed(NOW, &framed(ApiKey::SaslAuthenticate, id, &success));
     assert_eq!(peer.writer().len(), 12, "the call that waited");
     peer.feed(NOW, &response(11));
     assert_eq!(outcomes(&mut peer), [(1, Ok(6))]);
@@ -359,12 +358,12 @@ fn calls_wait_for_authentication_and_reauthentication_is_scheduled() {
 fn failed_authentication_fails_calls_and_reports_reason() {
     use protocol::messages::sasl_authenticate::SaslAuthenticateResponse;
     let (mut peer, id) = authenticating_peer();
-    let refuses = SaslAuthenticateResponse {
+    let failure = SaslAuthenticateResponse {
         error_code: ErrorCode::SaslAuthenticationFailed.code(),
         error_message: Some("wrong".into()),
         ..SaslAuthenticateResponse::default()
     };
-    peer.feed(NOW, &framed(ApiKey::SaslAuthenticate, id, &refuses));
+    peer.feed(NOW, &framed(ApiKey::SaslAuthenticate, id, &failure));
     assert_eq!(outcomes(&mut peer), [(1, Err(CallError::Disconnected))]);
     assert_eq!(
         peer.take_authentication_error().as_deref(),
@@ -383,7 +382,7 @@ fn receive_slowly(lane: Lane, bytes_per_step: usize) -> (Peer, Instant) {
         lane,
         ..call(1, 11, NOW + SECOND)
     };
-    let mut peer = connected(&VersionCache::default(), call);
+    let mut peer = connected_peer(&VersionCache::default(), call);
     let length = u32::try_from(LARGE_BYTES).expect("small");
     let mut response = [length.to_be_bytes(), 11_u32.to_be_bytes()].concat();
     response.resize(4 + LARGE_BYTES, 0);
@@ -430,11 +429,11 @@ fn sending_a_large_request_extends_only_its_own_timeout() {
         let frame = Frame::from(Bytes::from(vec![0; LARGE_BYTES]));
         call_with_request(id, Arc::new(frame), NOW + SECOND * 5)
     };
-    let mut peer = connected(&VersionCache::default(), large(1));
+    let mut peer = connected_peer(&VersionCache::default(), large(1));
     peer.on_written(NOW + SECOND, peer.writer().len());
     assert_eq!(peer.deadline(), NOW + SECOND * 6);
 
-    let mut peer = connected(&VersionCache::default(), call(1, 11, NOW + SECOND * 2));
+    let mut peer = connected_peer(&VersionCache::default(), call(1, 11, NOW + SECOND * 2));
     peer.call(NOW, large(2));
     peer.on_written(NOW + SECOND, peer.writer().len());
     assert_eq!(peer.deadline(), NOW + SECOND * 2);
@@ -465,10 +464,3 @@ fn dial_continues_after_call_timeout_and_serves_next_call() {
     peer.feed(later, &response(12));
     assert_eq!(outcomes(&mut peer), [(2, Ok(6))]);
 }
-// RENAME all known cache
-// RENAME all question request
-// RENAME all agrees handshake_response
-// RENAME all lets_in success
-// RENAME all refuses failure
-// RENAME all some chunk
-// RENAME all again retried

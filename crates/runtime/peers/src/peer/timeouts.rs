@@ -39,7 +39,7 @@ impl Peer {
         let queued = self.queued.iter().map(|call| call.deadline);
         let in_flight = self.in_flight.iter().map(|call| call.deadline);
         let idle = self.last_used + self.limits.idle_timeout;
-        let own = match self.state {
+        let state_deadline = match self.state {
             State::Dialling { until } => until,
             State::Down if !self.queued.is_empty() => self.dial_not_before,
             State::Broken => Instant(0),
@@ -47,7 +47,7 @@ impl Peer {
             State::Up => self.reauthenticate_at,
             State::Down => idle,
         };
-        queued.chain(in_flight).fold(own, Instant::min)
+        queued.chain(in_flight).fold(state_deadline, Instant::min)
     }
 
     /// Times out overdue calls and dials, and closes the connection if it has been idle for too
@@ -98,4 +98,3 @@ impl Peer {
         self.state == State::Down && self.outcomes.is_empty() && self.is_idle(now)
     }
 }
-// RENAME all own state_deadline

@@ -19,13 +19,13 @@ impl Connection {
         if !self.budget.is_exhausted() {
             return Some(self.reader.read_buffer(None));
         }
-        let held = self.held_bytes();
-        if held < SMALL_BYTES_MAX {
-            return Some(self.reader.read_buffer(Some(SMALL_BYTES_MAX - held)));
+        let held_bytes = self.held_bytes();
+        if held_bytes < SMALL_BYTES_MAX {
+            return Some(self.reader.read_buffer(Some(SMALL_BYTES_MAX - held_bytes)));
         }
         if let Some((traffic, missing)) = self.overdraft_candidate() {
             if self.overdraft.is_none() {
-                self.overdraft = self.budget.take_overdraft(traffic, held + missing);
+                self.overdraft = self.budget.take_overdraft(traffic, held_bytes + missing);
             }
             if self.overdraft.is_some() {
                 return Some(self.reader.read_buffer(Some(missing)));
@@ -47,7 +47,7 @@ impl Connection {
     }
 
     fn held_bytes(&self) -> usize {
-        self.reader.buffered() + self.charged_pending
+        self.reader.buffered() + self.pending_request_bytes
     }
 
     /// Returns the traffic class and the number of missing bytes of the partly received request.
@@ -65,13 +65,13 @@ impl Connection {
         let Some(slot) = self.slots.get_mut(index) else {
             return;
         };
-        let released = slot.charged.saturating_sub(held_bytes);
-        slot.charged -= released;
-        self.charged_pending -= released;
+        let released = slot.charged_bytes.saturating_sub(held_bytes);
+        slot.charged_bytes -= released;
+        self.pending_request_bytes -= released;
         self.budget.release(released);
         // An overdraft always belongs to the first request.
         if index == 0
-            && slot.charged <= SMALL_BYTES_MAX
+            && slot.charged_bytes <= SMALL_BYTES_MAX
             && let Some(overdraft) = self.overdraft.take()
         {
             self.budget.return_overdraft(overdraft);
@@ -87,4 +87,3 @@ impl Drop for Connection {
         }
     }
 }
-// RENAME all held held_bytes

@@ -60,12 +60,12 @@ fn drain_writer(connection: &mut Connection) -> Vec<u8> {
         let Outgoing::Memory { slices: filled, .. } = connection.writer().front(&mut slices) else {
             return all;
         };
-        let some: Vec<u8> = slices[..filled]
+        let chunk: Vec<u8> = slices[..filled]
             .iter()
             .flat_map(|slice| slice.to_vec())
             .collect();
-        connection.on_written(NOW, some.len() as u64);
-        all.extend(some);
+        connection.on_written(NOW, chunk.len() as u64);
+        all.extend(chunk);
     }
 }
 
@@ -153,11 +153,11 @@ fn dropping_connection_releases_memory_of_blocked_request() {
 
 #[test]
 fn close_reason_names_foreign_protocol() {
-    let everything = Limits {
+    let unlimited = Limits {
         request_bytes_max: usize::MAX,
         ..Limits::default()
     };
-    for (first, says) in [
+    for (first, expected) in [
         (&b"\x16\x03\x01\x02\0\x01\0"[..], "TLS"),
         (
             b"GET /metrics HTTP/1.1\r\n\r\n",
@@ -168,11 +168,11 @@ fn close_reason_names_foreign_protocol() {
         (b"PROXY TCP4 10.0.0.1 10.0.0.2 5 9092\r\n", "PROXY"),
         (b"\r\n\r\n\0\r\nQUIT\n", "PROXY"),
     ] {
-        for limits in [Limits::default(), everything.clone()] {
+        for limits in [Limits::default(), unlimited.clone()] {
             let mut connection = connection(limits, &large_budget());
             feed(&mut connection, first, &mut Vec::new());
             let reason = connection.closing().expect("closed").to_string();
-            assert!(reason.contains(says), "{reason}");
+            assert!(reason.contains(expected), "{reason}");
             assert!(!reason.contains("socket.request.max.bytes"), "{reason}");
         }
     }
@@ -192,45 +192,45 @@ fn unauthenticated_client_has_size_and_time_limits() {
     let begin = || Connection::new(info(), Arc::clone(&limits), budget.clone(), NOW);
     let mut large = begin();
     feed(&mut large, &request(1001), &mut Vec::new());
-    let why = large.closing().expect("closed").to_string();
-    assert!(why.contains("sasl.server.max.receive.size"), "{why}");
+    let reason = large.closing().expect("closed").to_string();
+    assert!(reason.contains("sasl.server.max.receive.size"), "{reason}");
 
     let mut silent = begin();
     assert_eq!(silent.deadline(), NOW + AUTHENTICATION_TIMEOUT);
     silent.on_deadline(NOW + AUTHENTICATION_TIMEOUT);
     assert_eq!(silent.closing(), Some(&CloseReason::AuthenticationTimeout));
 
-    let mut refused = begin();
-    feed(&mut refused, &request(9).repeat(2), &mut Vec::new());
+    let mut rejected = begin();
+    feed(&mut rejected, &request(9).repeat(2), &mut Vec::new());
     let frame = Frame::from(Bytes::from_static(b"no"));
-    refused.complete(0, Reply::AuthenticationFailed(frame, "wrong".into()));
-    assert!(refused.next_request().is_none() && refused.writer().is_empty());
-    refused.on_deadline(refused.deadline());
-    assert_eq!(drain_writer(&mut refused), b"\0\0\0\x02no");
-    assert_eq!(refused.closing(), Some(&CloseReason::Node("wrong".into())));
+    rejected.complete(0, Reply::AuthenticationFailed(frame, "wrong".into()));
+    assert!(rejected.next_request().is_none() && rejected.writer().is_empty());
+    rejected.on_deadline(rejected.deadline());
+    assert_eq!(drain_writer(&mut rejected), b"\0\0\0\x02no");
+    assert_eq!(rejected.closing(), Some(&CloseReason::Node("wrong".into())));
 
-    let mut known = begin();
+    let mut authenticated = begin();
     let mut requests = Vec::new();
-    feed(&mut known, &request(9), &mut requests);
+    feed(&mut authenticated, &request(9), &mut requests);
     let frame = Frame::from(Bytes::from_static(b"ok"));
     let alice = Arc::new(types::Principal::user("alice"));
     let login = AuthenticationState::Authenticated {
         mechanism: "PLAIN",
         until: Instant::NEVER,
     };
-    known.complete(0, Reply::Authenticated(frame, alice.clone(), login));
+    authenticated.complete(0, Reply::Authenticated(frame, alice.clone(), login));
     assert_eq!(
-        (&known.info().principal, known.info().login),
+        (&authenticated.info().principal, authenticated.info().login),
         (&alice, login)
     );
-    feed(&mut known, &request(1001), &mut requests);
+    feed(&mut authenticated, &request(1001), &mut requests);
     assert_eq!(requests, [0, 1]);
-    assert!(known.deadline() > NOW + AUTHENTICATION_TIMEOUT);
+    assert!(authenticated.deadline() > NOW + AUTHENTICATION_TIMEOUT);
 }
 
 #[test]
 fn invalid_length_closes_connection_with_reason() {
-    for (length, says) in [
+    for (length, expected) in [
         (-1_i32, "below zero"),
         (0, "is zero"),
         (i32::MAX, "socket.request.max.bytes"),
@@ -242,7 +242,7 @@ fn invalid_length_closes_connection_with_reason() {
         feed(&mut connection, &bytes, &mut requests);
         assert_eq!(requests, [0]);
         let reason = connection.closing().expect("closed").to_string();
-        assert!(reason.contains(says), "{reason}");
+        assert!(reason.contains(expected), "{reason}");
         assert!(connection.read_buffer().is_none());
     }
 }
@@ -310,27 +310,27 @@ fn idle_or_stalled_connection_closes_unless_response_is_pending() {
     };
     let budget = Arc::new(Budget::new(50_000));
     let mut idle = connection(limits.clone(), &budget);
-    let mut owed = connection(limits.clone(), &budget);
-    feed(&mut owed, &request(9), &mut Vec::new());
+    let mut awaiting_response = connection(limits.clone(), &budget);
+    feed(&mut awaiting_response, &request(9), &mut Vec::new());
     let mut stalled = connection(limits, &budget);
     feed(&mut stalled, &request(100_000)[..80_000], &mut Vec::new());
 
     let later = stalled.deadline();
     assert_eq!(later, NOW + STALL_TIMEOUT);
-    for connection in [&mut idle, &mut owed, &mut stalled] {
+    for connection in [&mut idle, &mut awaiting_response, &mut stalled] {
         connection.on_deadline(later);
     }
     assert_eq!(stalled.closing(), Some(&CloseReason::Stalled));
     assert_eq!(idle.closing(), None);
     let later = idle.deadline();
     idle.on_deadline(later);
-    owed.on_deadline(later);
+    awaiting_response.on_deadline(later);
     assert_eq!(
         idle.closing(),
         Some(&CloseReason::Idle(Duration::from_secs(60)))
     );
-    assert_eq!(owed.closing(), None);
-    assert!(owed.deadline() > later);
+    assert_eq!(awaiting_response.closing(), None);
+    assert!(awaiting_response.deadline() > later);
 }
 
 #[test]
@@ -339,10 +339,10 @@ fn throttled_connection_is_muted() {
     let mut requests = Vec::new();
     feed(&mut connection, &request(9), &mut requests);
     let time = Duration::from_secs(2);
-    let Reply::Now(answer) = reply("a") else {
+    let Reply::Now(response) = reply("a") else {
         panic!("expected a response");
     };
-    connection.complete(0, Reply::Throttled(Some(answer), time));
+    connection.complete(0, Reply::Throttled(Some(response), time));
     assert_eq!(
         drain_writer(&mut connection),
         b"\0\0\0\x01a",
@@ -457,11 +457,3 @@ fn client_that_waits_for_memory_is_not_closed_as_stalled() {
     waiting.on_deadline(NOW + STALL_TIMEOUT);
     assert_eq!(waiting.closing(), None);
 }
-// RENAME all says expected
-// RENAME all why reason
-// RENAME all refused rejected
-// RENAME all known authenticated
-// RENAME all owed awaiting_response
-// RENAME all answer response
-// RENAME all everything unlimited
-// RENAME all some chunk

@@ -112,12 +112,12 @@ impl JavaPattern {
         // Unlike the crate's iterator, Java finds an empty match directly after another match.
         while from <= subject.len()
             && let Some(captures) = self.unanchored.captures_from_pos(subject, from)?
-            && let Some(found) = captures.get(0)
+            && let Some(matched) = captures.get(0)
         {
-            out.push_str(&subject[copied..found.start()]);
+            out.push_str(&subject[copied..matched.start()]);
             replacement.append(&captures, &mut out);
-            (copied, from) = (found.end(), found.end());
-            if found.start() == found.end() {
+            (copied, from) = (matched.end(), matched.end());
+            if matched.start() == matched.end() {
                 from += subject[from..].chars().next().map_or(1, char::len_utf8);
             }
         }
@@ -261,4 +261,3 @@ impl Translator<'_> {
         }
     }
 }
-// RENAME all found matched

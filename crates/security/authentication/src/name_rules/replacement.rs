@@ -23,7 +23,7 @@ impl Replacement {
             parts.push(match character {
                 '\\' => Part::Literal(rest.next().ok_or("it ends with a backslash")?),
                 '$' => {
-                    let (part, after) = reference(rest.as_str(), pattern)?;
+                    let (part, after) = parse_group_reference(rest.as_str(), pattern)?;
                     rest = after.chars();
                     part
                 }
@@ -44,8 +44,10 @@ impl Replacement {
 }
 
 /// Parses the text after a `$`, and returns the part with the remaining text.
-// RENAME reference parse_group_reference
-fn reference<'a>(text: &'a str, pattern: &JavaPattern) -> Result<(Part, &'a str), String> {
+fn parse_group_reference<'a>(
+    text: &'a str,
+    pattern: &JavaPattern,
+) -> Result<(Part, &'a str), String> {
     if let Some((name, rest)) = text.strip_prefix('{').and_then(|it| it.split_once('}')) {
         let group = pattern.groups.index_of(name)?;
         return Ok((Part::Group(group), rest));

@@ -4,12 +4,11 @@ use super::*;
 
 /// Lines of rules, a subject and Kafka's result, separated by tabs. `¶` stands for a line feed in a
 /// subject or a result.
-// RENAME KAFKA KAFKA_RESULTS
-const KAFKA: &str = include_str!("kafka-3.9.1.txt");
+const KAFKA_RESULTS: &str = include_str!("kafka-3.9.1.txt");
 
 #[test]
 fn rules_produce_same_names_as_kafka() {
-    let differences = KAFKA.lines().filter_map(|line| {
+    let differences = KAFKA_RESULTS.lines().filter_map(|line| {
         let fields: Vec<&str> = line.split('\t').collect();
         let [rules, subject, expected] = fields[..] else {
             panic!("{line}");

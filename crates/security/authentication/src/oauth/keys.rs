@@ -17,12 +17,11 @@ pub struct KeySet(Vec<Key>);
 #[derive(Clone, PartialEq, Eq, Debug)]
 struct Key {
     id: Option<String>,
-    material: Material,
+    material: KeyMaterial,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]
-// RENAME Material KeyMaterial
-enum Material {
+enum KeyMaterial {
     Rsa {
         modulus: Vec<u8>,
         exponent: Vec<u8>,
@@ -83,7 +82,7 @@ impl KeySet {
     /// unsupported size.
     pub(super) fn unsupported_rsa_bits(&self, id: Option<&str>) -> Option<usize> {
         let sizes = self.candidates(id).map(|key| {
-            let Material::Rsa { modulus, .. } = &key.material else {
+            let KeyMaterial::Rsa { modulus, .. } = &key.material else {
                 return None;
             };
             let unused = usize::try_from(modulus.first()?.leading_zeros()).ok()?;
@@ -130,14 +129,14 @@ impl Key {
         let point =
             |length| Some([vec![4], coordinate("x", length)?, coordinate("y", length)?].concat());
         let material = match (text("kty")?, text("crv")) {
-            ("RSA", _) => Material::Rsa {
+            ("RSA", _) => KeyMaterial::Rsa {
                 modulus: integer("n")?,
                 exponent: integer("e")?,
             },
-            ("EC", Some("P-256")) => Material::P256(point(32)?),
-            ("EC", Some("P-384")) => Material::P384(point(48)?),
-            ("EC", Some("P-521")) => Material::P521(point(66)?),
-            ("OKP", Some("Ed25519")) => Material::Ed25519(bytes("x")?),
+            ("EC", Some("P-256")) => KeyMaterial::P256(point(32)?),
+            ("EC", Some("P-384")) => KeyMaterial::P384(point(48)?),
+            ("EC", Some("P-521")) => KeyMaterial::P521(point(66)?),
+            ("OKP", Some("Ed25519")) => KeyMaterial::Ed25519(bytes("x")?),
             _ => return None,
         };
         let id = text("kid").map(str::to_owned);
@@ -147,7 +146,7 @@ impl Key {
     fn verifies(&self, algorithm: &str, message: &[u8], signed: &[u8]) -> bool {
         let (scheme, key): (&'static dyn signature::VerificationAlgorithm, _) =
             match (&self.material, algorithm) {
-                (Material::Rsa { modulus, exponent }, _) => {
+                (KeyMaterial::Rsa { modulus, exponent }, _) => {
                     let key = RsaPublicKeyComponents {
                         n: modulus,
                         e: exponent,
@@ -155,12 +154,12 @@ impl Key {
                     let parameters = rsa_parameters(algorithm);
                     return parameters.is_some_and(|it| key.verify(it, message, signed).is_ok());
                 }
-                (Material::P521(point), "ES512") => {
+                (KeyMaterial::P521(point), "ES512") => {
                     return verify_p521(point, message, signed).is_ok();
                 }
-                (Material::P256(point), "ES256") => (&signature::ECDSA_P256_SHA256_FIXED, point),
-                (Material::P384(point), "ES384") => (&signature::ECDSA_P384_SHA384_FIXED, point),
-                (Material::Ed25519(key), "EdDSA" | "Ed25519") => (&signature::ED25519, key),
+                (KeyMaterial::P256(point), "ES256") => (&signature::ECDSA_P256_SHA256_FIXED, point),
+                (KeyMaterial::P384(point), "ES384") => (&signature::ECDSA_P384_SHA384_FIXED, point),
+                (KeyMaterial::Ed25519(key), "EdDSA" | "Ed25519") => (&signature::ED25519, key),
                 _ => return false,
             };
         UnparsedPublicKey::new(scheme, key)

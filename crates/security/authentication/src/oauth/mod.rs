@@ -12,8 +12,7 @@ pub use keys::{KeySet, KeySetError};
 pub use token::{Bearer, TokenRules, token_expiry};
 
 /// The challenge for a rejected token. The client must acknowledge it before the exchange ends.
-// RENAME INVALID INVALID_TOKEN_CHALLENGE
-const INVALID: &str = "{\"status\":\"invalid_token\"}";
+const INVALID_TOKEN_CHALLENGE: &str = "{\"status\":\"invalid_token\"}";
 
 #[derive(Debug, Default)]
 pub(crate) struct OauthServer {
@@ -22,56 +21,56 @@ pub(crate) struct OauthServer {
 }
 
 impl OauthServer {
-    // RENAME next handle_message
-    pub(crate) fn next(&mut self, message: &[u8], users: &dyn CredentialStore) -> Step {
-        if let Some(refusal) = self.pending_failure.take() {
-            return Step::Failed(refusal);
+    pub(crate) fn handle_message(&mut self, message: &[u8], users: &dyn CredentialStore) -> Step {
+        if let Some(failure) = self.pending_failure.take() {
+            return Step::Failed(failure);
         }
-        let Some((act_as, token)) = parse_message(message) else {
+        let Some((authorization_id, token)) = parse_message(message) else {
             return Step::Failed(AuthenticationFailure::public(
                 "Invalid OAUTHBEARER client first message",
             ));
         };
         match users.validate_bearer_token(token) {
-            Ok(bearer) if act_as.is_empty() || act_as == bearer.name => Step::Done(
-                Vec::new(),
-                Authenticated {
-                    principal: Principal::user(&bearer.name),
-                    expires: Some(bearer.expires),
-                    token_id: None,
-                },
-            ),
+            Ok(bearer) if authorization_id.is_empty() || authorization_id == bearer.name => {
+                Step::Done(
+                    Vec::new(),
+                    Authenticated {
+                        principal: Principal::user(&bearer.name),
+                        expires: Some(bearer.expires),
+                        token_id: None,
+                    },
+                )
+            }
             Ok(bearer) => {
-                let refusal = AuthenticationFailure::public(&format!(
+                let failure = AuthenticationFailure::public(&format!(
                     "Authentication failed: Client requested an authorization id ({}) that is \
                      different from the token's principal name ({})",
-                    ClientText::new(act_as),
+                    ClientText::new(authorization_id),
                     ClientText::new(&bearer.name)
                 ));
-                Step::Failed(refusal.with_user(&bearer.name))
+                Step::Failed(failure.with_user(&bearer.name))
             }
-            Err(why) => {
+            Err(reason) => {
                 self.pending_failure = Some(AuthenticationFailure {
-                    reason: format!("its token is not valid: {why}"),
-                    ..AuthenticationFailure::public(INVALID)
+                    reason: format!("its token is not valid: {reason}"),
+                    ..AuthenticationFailure::public(INVALID_TOKEN_CHALLENGE)
                 });
-                Step::Continue(INVALID.as_bytes().to_vec())
+                Step::Continue(INVALID_TOKEN_CHALLENGE.as_bytes().to_vec())
             }
         }
     }
 }
 
 /// Builds the client's initial message.
-// RENAME message encode_message
-pub(crate) fn message(token: &str) -> Vec<u8> {
+pub(crate) fn encode_message(token: &str) -> Vec<u8> {
     format!("n,,\u{1}auth=Bearer {token}\u{1}\u{1}").into_bytes()
 }
 
 /// Parses the authorization ID and the token from `n,a=NAME,^Aauth=Bearer TOKEN^A^A`.
 fn parse_message(message: &[u8]) -> Option<(&str, &str)> {
     let message = std::str::from_utf8(message).ok()?;
-    let (act_as, pairs) = message.strip_prefix("n,")?.split_once(",\u{1}")?;
-    let act_as = match act_as {
+    let (authorization_id, pairs) = message.strip_prefix("n,")?.split_once(",\u{1}")?;
+    let authorization_id = match authorization_id {
         "" => "",
         text => text.strip_prefix("a=")?,
     };
@@ -82,11 +81,8 @@ fn parse_message(message: &[u8]) -> Option<(&str, &str)> {
             .eq_ignore_ascii_case("bearer")
             .then(|| token.trim_start())
     });
-    Some((act_as, token?))
+    Some((authorization_id, token?))
 }
 
 #[cfg(test)]
 mod tests;
-// RENAME all refusal failure
-// RENAME all act_as authorization_id
-// RENAME all why reason

@@ -11,10 +11,9 @@ use types::Timestamp;
 const NOW: Timestamp = Timestamp(1_700_000_000_000);
 const CLAIMS: &str = r#"{"sub":"alice","iss":"https://login","aud":["kafka","other"],"iat":1699999990,"exp":1700000060}"#;
 
-// RENAME Server AuthorizationServer
-struct Server(EcdsaKeyPair);
+struct AuthorizationServer(EcdsaKeyPair);
 
-impl Server {
+impl AuthorizationServer {
     fn new() -> Self {
         let (kind, random) = (&ECDSA_P256_SHA256_FIXED_SIGNING, SystemRandom::new());
         let pkcs8 = EcdsaKeyPair::generate_pkcs8(kind, &random).expect("a key");
@@ -52,7 +51,7 @@ const HEADER: &str = r#"{"alg":"ES256","kid":"one"}"#;
 
 #[test]
 fn token_with_unknown_key_or_invalid_claims_is_rejected() {
-    let server = Server::new();
+    let server = AuthorizationServer::new();
     let keys = KeySet::parse(server.keys().as_bytes()).expect("a set of keys");
     let check = |token: &str| rules().check(token, &keys, NOW);
     let other = server.token(r#"{"alg":"ES256","kid":"two"}"#, CLAIMS);
@@ -68,7 +67,7 @@ fn token_with_unknown_key_or_invalid_claims_is_rejected() {
     };
     assert_eq!(check(&server.token(HEADER, CLAIMS)), Ok(bearer));
 
-    for (was, is, why) in [
+    for (original, replacement, expected) in [
         ("1700000060", "1699999969", "expired"),
         ("\"exp\":1700000060", "\"x\":1", "no exp"),
         (
@@ -82,24 +81,24 @@ fn token_with_unknown_key_or_invalid_claims_is_rejected() {
         ("\"sub\"", "\"name\"", "no sub"),
         ("alice", " ", "no sub"),
     ] {
-        let refused = check(&server.token(HEADER, &CLAIMS.replace(was, is)));
+        let result = check(&server.token(HEADER, &CLAIMS.replace(original, replacement)));
         assert!(
-            refused.as_ref().is_err_and(|it| it.contains(why)),
-            "{refused:?}"
+            result.as_ref().is_err_and(|it| it.contains(expected)),
+            "{result:?}"
         );
     }
 }
 
 #[test]
 fn token_without_valid_signature_is_rejected() {
-    let server = Server::new();
+    let server = AuthorizationServer::new();
     let keys = KeySet::parse(server.keys().as_bytes()).expect("a set of keys");
     let good = server.token(HEADER, CLAIMS);
     let (signed, signature) = good.rsplit_once('.').expect("three parts");
     let claims = Base64UrlUnpadded::encode_string(CLAIMS.replace("alice", "admin").as_bytes());
     let header = signed.split('.').next().expect("a header");
     let forged = [
-        Server::new().token(HEADER, CLAIMS),
+        AuthorizationServer::new().token(HEADER, CLAIMS),
         server.token(r#"{"alg":"none"}"#, CLAIMS),
         server.token(r#"{"alg":"HS256","kid":"one"}"#, CLAIMS),
         server.token(r#"{"alg":"ES256","kid":"two"}"#, CLAIMS),
@@ -137,7 +136,7 @@ fn provider_key_formats_verify_tokens_but_encryption_keys_do_not() {
 
 #[test]
 fn algorithm_name_in_error_is_escaped_and_truncated() {
-    let server = Server::new();
+    let server = AuthorizationServer::new();
     let keys = KeySet::parse(server.keys().as_bytes()).expect("a key set");
     let header = format!(r#"{{"alg":"x\n{}"}}"#, "y".repeat(100_000));
     let rejected = rules().check(&server.token(&header, CLAIMS), &keys, NOW);
@@ -149,10 +148,9 @@ fn algorithm_name_in_error_is_escaped_and_truncated() {
     );
 }
 
-// RENAME OneToken SingleTokenStore
-struct OneToken;
+struct SingleTokenStore;
 
-impl CredentialStore for OneToken {
+impl CredentialStore for SingleTokenStore {
     fn delegation_token(&self, _: Hash, _: &str) -> Option<crate::DelegationToken> {
         None
     }
@@ -188,33 +186,34 @@ fn client_authenticates_with_valid_token_and_acknowledges_rejection() {
         };
         SaslClient::new(&credentials, String::new())
     };
-    let proven = Authenticated {
+    let identity = Authenticated {
         principal: Principal::user("alice"),
         expires: Some(NOW),
         token_id: None,
     };
     let first = attempt("good").initial_response();
     assert_eq!(
-        exchange().evaluate_response(&first, &OneToken),
-        Step::Done(Vec::new(), proven)
+        exchange().evaluate_response(&first, &SingleTokenStore),
+        Step::Done(Vec::new(), identity)
     );
 
     let (mut exchange, mut client) = (exchange(), attempt("bad"));
-    let Step::Continue(answer) = exchange.evaluate_response(&client.initial_response(), &OneToken)
+    let Step::Continue(challenge) =
+        exchange.evaluate_response(&client.initial_response(), &SingleTokenStore)
     else {
         panic!("expected an error challenge");
     };
     let acknowledged = client
-        .evaluate_challenge(&answer)
+        .evaluate_challenge(&challenge)
         .expect("understood")
         .expect("a message");
-    let refused = exchange.evaluate_response(&acknowledged, &OneToken);
-    let is_meant = |it: &AuthenticationFailure| {
-        it.client_message.as_deref() == Some(INVALID) && it.reason.contains("bad")
+    let result = exchange.evaluate_response(&acknowledged, &SingleTokenStore);
+    let is_expected = |it: &AuthenticationFailure| {
+        it.client_message.as_deref() == Some(INVALID_TOKEN_CHALLENGE) && it.reason.contains("bad")
     };
     assert!(
-        matches!(&refused, Step::Failed(it) if is_meant(it)),
-        "{refused:?}"
+        matches!(&result, Step::Failed(it) if is_expected(it)),
+        "{result:?}"
     );
 
     for message in [
@@ -223,14 +222,7 @@ fn client_authenticates_with_valid_token_and_acknowledges_rejection() {
         b"",
     ] {
         let mut exchange = SaslServer::new(Mechanism::OauthBearer, String::new());
-        let step = exchange.evaluate_response(message, &OneToken);
+        let step = exchange.evaluate_response(message, &SingleTokenStore);
         assert!(matches!(step, Step::Failed(_)), "{step:?}");
     }
 }
-// RENAME all was original
-// RENAME all is replacement
-// RENAME all why expected
-// RENAME all refused result
-// RENAME all proven identity
-// RENAME all answer challenge
-// RENAME all is_meant is_expected

@@ -95,7 +95,7 @@ impl TokenRules {
         if expires.saturating_add(skew) <= now.0 {
             return Err("it has expired".to_owned());
         }
-        if time("nbf").is_some_and(|begins| begins.saturating_sub(skew) > now.0) {
+        if time("nbf").is_some_and(|not_before| not_before.saturating_sub(skew) > now.0) {
             return Err("it is not valid yet".to_owned());
         }
         let issuer = claims.get("iss").and_then(Value::as_str);
@@ -110,8 +110,9 @@ impl TokenRules {
             Some(Value::Array(all)) => all.iter().filter_map(Value::as_str).collect(),
             _ => Vec::new(),
         };
-        let is_meant = |audience: &&str| self.audiences.iter().any(|known| known == audience);
-        if !self.audiences.is_empty() && !audiences.iter().any(is_meant) {
+        let is_expected =
+            |audience: &&str| self.audiences.iter().any(|expected| expected == audience);
+        if !self.audiences.is_empty() && !audiences.iter().any(is_expected) {
             return Err(format!(
                 "it is for {}",
                 ClientText::new(audiences.join(", "))
@@ -130,6 +131,3 @@ impl TokenRules {
         })
     }
 }
-// RENAME all is_meant is_expected
-// RENAME all known expected
-// RENAME all begins not_before

@@ -3,7 +3,7 @@
 use std::num::NonZeroU32;
 
 use super::keys::{Hash, ITERATIONS_MIN, ScramKeys, proof};
-use super::messages::{ClientFinal, ClientFirst, ServerFirst, base64, server_signature};
+use super::messages::{ClientFinal, ClientFirst, ServerFirst, base64, parse_server_signature};
 use crate::client::SaslClientError;
 use crate::secret::{Secret, constant_time_eq};
 
@@ -19,8 +19,7 @@ pub(crate) struct ScramClient {
     /// The client-first message without its GS2 header, as it is signed.
     first: String,
     /// The expected server signature, once the proof has been sent.
-    // RENAME expected expected_signature
-    expected: Option<Vec<u8>>,
+    expected_signature: Option<Vec<u8>>,
 }
 
 impl ScramClient {
@@ -36,7 +35,7 @@ impl ScramClient {
             password,
             first: ClientFirst::write(user, &nonce, is_token),
             nonce,
-            expected: None,
+            expected_signature: None,
         }
     }
 
@@ -45,14 +44,16 @@ impl ScramClient {
     }
 
     /// Returns the next message, or `None` once the server's signature is verified.
-    // RENAME next handle_message
-    pub(crate) fn next(&mut self, message: &[u8]) -> Result<Option<Vec<u8>>, SaslClientError> {
+    pub(crate) fn handle_message(
+        &mut self,
+        message: &[u8],
+    ) -> Result<Option<Vec<u8>>, SaslClientError> {
         let message = std::str::from_utf8(message)
             .map_err(|_| SaslClientError("the server does not speak SCRAM".to_owned()))?;
-        match &self.expected {
-            None => self.prove(message).map(Some),
+        match &self.expected_signature {
+            None => self.build_proof_message(message).map(Some),
             Some(expected) => {
-                let signature = server_signature(message).map_err(SaslClientError)?;
+                let signature = parse_server_signature(message).map_err(SaslClientError)?;
                 match constant_time_eq(expected, &signature) {
                     true => Ok(None),
                     false => Err(SaslClientError(
@@ -64,16 +65,15 @@ impl ScramClient {
         }
     }
 
-    // RENAME prove build_proof_message
-    fn prove(&mut self, message: &str) -> Result<Vec<u8>, SaslClientError> {
+    fn build_proof_message(&mut self, message: &str) -> Result<Vec<u8>, SaslClientError> {
         let Some(server) = ServerFirst::read(message) else {
             return Err(SaslClientError(
                 "the server does not speak SCRAM".to_owned(),
             ));
         };
-        let is_ours =
+        let nonce_matches =
             server.nonce.len() > self.nonce.len() && server.nonce.starts_with(&self.nonce);
-        if !is_ours {
+        if !nonce_matches {
             return Err(SaslClientError(
                 "the server nonce does not match the client nonce".to_owned(),
             ));
@@ -95,8 +95,7 @@ impl ScramClient {
         let proof = proof(self.hash, &salted, messages.as_bytes());
         let keys =
             ScramKeys::from_salted_password(self.hash, &salted, server.salt, server.iterations);
-        self.expected = Some(self.hash.sign(&keys.server_key, messages.as_bytes()));
+        self.expected_signature = Some(self.hash.sign(&keys.server_key, messages.as_bytes()));
         Ok(format!("{without_proof},p={}", base64(&proof)).into_bytes())
     }
 }
-// RENAME all is_ours nonce_matches

@@ -39,8 +39,7 @@ pub(super) fn base64(bytes: &[u8]) -> String {
     Base64::encode_string(bytes)
 }
 
-// RENAME nonce parse_nonce
-fn nonce(part: &str) -> Option<&str> {
+fn parse_nonce(part: &str) -> Option<&str> {
     let nonce = part.strip_prefix("r=")?;
     let is_printable = nonce.bytes().all(|byte| byte.is_ascii_graphic());
     (is_printable && !nonce.is_empty()).then_some(nonce)
@@ -50,8 +49,8 @@ impl<'a> ClientFirst<'a> {
     /// Parses `n,[a=AUTHZID],n=USER,r=NONCE[,EXTENSIONS]`. As in Kafka, channel binding is not
     /// supported.
     pub(super) fn read(message: &'a str) -> Option<Self> {
-        let (act_as, bare) = message.strip_prefix("n,")?.split_once(',')?;
-        let act_as = match act_as {
+        let (authorization_id, bare) = message.strip_prefix("n,")?.split_once(',')?;
+        let authorization_id = match authorization_id {
             "" => String::new(),
             text => unescape_name(text.strip_prefix("a=")?)?,
         };
@@ -61,9 +60,9 @@ impl<'a> ClientFirst<'a> {
             first = parts.next()?;
         }
         Some(Self {
-            authorization_id: act_as,
+            authorization_id,
             user: unescape_name(first.strip_prefix("n=")?)?,
-            nonce: nonce(parts.next()?)?,
+            nonce: parse_nonce(parts.next()?)?,
             is_token: parts.any(|part| part.eq_ignore_ascii_case("tokenauth=true")),
             bare,
         })
@@ -87,7 +86,7 @@ pub(super) struct ServerFirst<'a> {
 impl<'a> ServerFirst<'a> {
     pub(super) fn read(message: &'a str) -> Option<Self> {
         let mut parts = message.split(',');
-        let nonce = nonce(parts.next()?)?;
+        let nonce = parse_nonce(parts.next()?)?;
         let salt = parts.next()?.strip_prefix("s=")?;
         let iterations = parts.next()?.strip_prefix("i=")?;
         Some(Self {
@@ -119,7 +118,7 @@ impl<'a> ClientFinal<'a> {
         let channel = parts.next()?.strip_prefix("c=")?;
         Base64::decode_vec(channel).ok()?;
         Some(Self {
-            nonce: nonce(parts.next()?)?,
+            nonce: parse_nonce(parts.next()?)?,
             proof: Base64::decode_vec(proof).ok()?,
             without_proof,
         })
@@ -132,8 +131,7 @@ impl<'a> ClientFinal<'a> {
 }
 
 /// Parses the server-final message into its signature or its error.
-// RENAME server_signature parse_server_signature
-pub(super) fn server_signature(message: &str) -> Result<Vec<u8>, String> {
+pub(super) fn parse_server_signature(message: &str) -> Result<Vec<u8>, String> {
     let first = message.split(',').next().unwrap_or_default();
     if let Some(error) = first.strip_prefix("e=") {
         return Err(error.to_owned());
@@ -201,11 +199,10 @@ mod tests {
             assert_eq!(ClientFinal::read(message), None, "{message}");
         }
         assert_eq!(
-            server_signature("e=other-error"),
+            parse_server_signature("e=other-error"),
             Err("other-error".to_owned())
         );
-        assert!(server_signature("v=!").is_err());
-        assert_eq!(server_signature("v=YQ==,x=1"), Ok(b"a".to_vec()));
+        assert!(parse_server_signature("v=!").is_err());
+        assert_eq!(parse_server_signature("v=YQ==,x=1"), Ok(b"a".to_vec()));
     }
 }
-// RENAME all act_as authorization_id

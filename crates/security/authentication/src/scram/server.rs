@@ -45,17 +45,16 @@ impl ScramServer {
         }
     }
 
-    // RENAME next handle_message
-    pub(crate) fn next(&mut self, message: &[u8], users: &dyn CredentialStore) -> Step {
+    pub(crate) fn handle_message(&mut self, message: &[u8], users: &dyn CredentialStore) -> Step {
         let step = match (std::str::from_utf8(message), &self.challenge) {
             (Err(_), _) => Err(invalid_credentials("the SCRAM message is not UTF-8")),
-            (Ok(message), None) => self.first(message, users),
+            (Ok(message), None) => self.handle_client_first(message, users),
             (Ok(message), Some(challenge)) => {
                 challenge
                     .verify(self.hash, message)
-                    .map_err(|why| AuthenticationFailure {
+                    .map_err(|reason| AuthenticationFailure {
                         is_token: challenge.identity.token_id.is_some(),
-                        ..invalid_credentials(&why).with_user(&challenge.user)
+                        ..invalid_credentials(&reason).with_user(&challenge.user)
                     })
             }
         };
@@ -64,8 +63,7 @@ impl ScramServer {
 
     /// Handles the client-first message and returns the challenge. As in Kafka, an unknown user is
     /// rejected at this point, without a challenge.
-    // RENAME first handle_client_first
-    fn first(
+    fn handle_client_first(
         &mut self,
         message: &str,
         users: &dyn CredentialStore,
@@ -74,23 +72,23 @@ impl ScramServer {
         let first =
             first.ok_or_else(|| invalid_credentials("the first SCRAM message is malformed"))?;
         let (user, is_token) = (first.user, first.is_token);
-        let shown = match is_token {
+        let display_name = match is_token {
             true => ClientText::with_limit(&user, TOKEN_ID_BYTES_MAX).to_string(),
             false => ClientText::new(&user).to_string(),
         };
-        let reject = |refusal: AuthenticationFailure| AuthenticationFailure {
+        let reject = |failure: AuthenticationFailure| AuthenticationFailure {
             is_token,
-            ..refusal.with_user(if is_token { &shown } else { &user })
+            ..failure.with_user(if is_token { &display_name } else { &user })
         };
-        let Some((keys, proven)) = self.find(&user, is_token, users) else {
-            let why = match is_token {
-                true => format!("there is no delegation token {shown}, or it has expired"),
+        let Some((keys, authenticated)) = self.find_credentials(&user, is_token, users) else {
+            let reason = match is_token {
+                true => format!("there is no delegation token {display_name}, or it has expired"),
                 false => format!(
-                    "user {shown} has no credentials for {}",
+                    "user {display_name} has no credentials for {}",
                     Mechanism::Scram(self.hash)
                 ),
             };
-            return Err(reject(invalid_credentials(&why)));
+            return Err(reject(invalid_credentials(&reason)));
         };
         if !first.authorization_id.is_empty() && first.authorization_id != user {
             return Err(reject(AuthenticationFailure::public(
@@ -100,8 +98,8 @@ impl ScramServer {
         }
         if keys.iterations < ITERATIONS_MIN {
             return Err(reject(invalid_credentials(&format!(
-                "the credentials of {shown} have {} iterations, and {ITERATIONS_MIN} are the \
-                 minimum",
+                "the credentials of {display_name} have {} iterations, and {ITERATIONS_MIN} are \
+                 the minimum",
                 keys.iterations
             ))));
         }
@@ -115,7 +113,7 @@ impl ScramServer {
             keys,
             second_keys,
             user,
-            identity: proven,
+            identity: authenticated,
             client_nonce: first.nonce.to_owned(),
             nonce,
             messages: format!("{},{response}", first.bare),
@@ -125,23 +123,22 @@ impl ScramServer {
 
     /// Looks up the keys and identity of a user or delegation token. A token authenticates its
     /// owner until it expires.
-    // RENAME find find_credentials
-    fn find(
+    fn find_credentials(
         &self,
         name: &str,
         is_token: bool,
         users: &dyn CredentialStore,
     ) -> Option<(ScramKeys, Authenticated)> {
         if !is_token {
-            let proven = Authenticated {
+            let authenticated = Authenticated {
                 principal: Principal::user(name),
                 expires: None,
                 token_id: None,
             };
-            return Some((users.scram_keys(self.hash, name)?, proven));
+            return Some((users.scram_keys(self.hash, name)?, authenticated));
         }
         let token = users.delegation_token(self.hash, name)?;
-        let proven = Authenticated {
+        let authenticated = Authenticated {
             principal: Principal {
                 token_authenticated: true,
                 ..Principal::user(&token.owner)
@@ -149,26 +146,27 @@ impl ScramServer {
             expires: Some(token.expires),
             token_id: Some(name.to_owned()),
         };
-        Some((token.keys, proven))
+        Some((token.keys, authenticated))
     }
 }
 
 impl Challenge {
     fn verify(&self, hash: Hash, message: &str) -> Result<Step, String> {
-        let shown = ClientText::new(&self.user);
-        let last = ClientFinal::read(message).ok_or("the final SCRAM message is malformed")?;
+        let display_name = ClientText::new(&self.user);
+        let client_final =
+            ClientFinal::read(message).ok_or("the final SCRAM message is malformed")?;
         // librdkafka before 2.6.1 repeats its own nonce, which Kafka 3.9 accepts. The proof still
         // covers the server's nonce.
-        let prefix = last.nonce.strip_suffix(&self.nonce);
+        let prefix = client_final.nonce.strip_suffix(&self.nonce);
         if !prefix.is_some_and(|prefix| prefix.is_empty() || prefix == self.client_nonce) {
             return Err(format!(
-                "the SCRAM nonce of {shown} does not match the challenge"
+                "the SCRAM nonce of {display_name} does not match the challenge"
             ));
         }
-        let messages = format!("{},{}", self.messages, last.without_proof);
+        let messages = format!("{},{}", self.messages, client_final.without_proof);
         let mut valid = std::iter::once(&self.keys).chain(&self.second_keys);
-        let keys = valid.find(|keys| keys.accepts(hash, messages.as_bytes(), &last.proof));
-        let keys = keys.ok_or_else(|| format!("the password of {shown} is wrong"))?;
+        let keys = valid.find(|keys| keys.accepts(hash, messages.as_bytes(), &client_final.proof));
+        let keys = keys.ok_or_else(|| format!("the password of {display_name} is wrong"))?;
         let signature = hash.sign(&keys.server_key, messages.as_bytes());
         let response = format!("v={}", base64(&signature));
         Ok(Step::Done(response.into_bytes(), self.identity.clone()))
@@ -176,14 +174,9 @@ impl Challenge {
 }
 
 /// Creates a failure whose reason is logged but not sent to the client.
-fn invalid_credentials(why: &str) -> AuthenticationFailure {
+fn invalid_credentials(reason: &str) -> AuthenticationFailure {
     AuthenticationFailure {
         client_message: None,
-        ..AuthenticationFailure::public(why)
+        ..AuthenticationFailure::public(reason)
     }
 }
-// RENAME all why reason
-// RENAME all shown display_name
-// RENAME all refusal failure
-// RENAME all proven authenticated
-// RENAME all last client_final

@@ -60,17 +60,17 @@ fn login(credentials: &Credentials, users: &SingleUser) -> Result<String, String
     let mut server = SaslServer::new(credentials.mechanism, "server".to_owned());
     let mut message = client.initial_response();
     loop {
-        let (answer, proven) = match server.evaluate_response(&message, users) {
-            Step::Continue(answer) => (answer, None),
-            Step::Done(answer, proven) => (answer, Some(proven)),
-            Step::Failed(refusal) => {
-                assert_eq!(refusal.client_message, None, "the reason is only logged");
-                return Err(refusal.reason);
+        let (response, identity) = match server.evaluate_response(&message, users) {
+            Step::Continue(response) => (response, None),
+            Step::Done(response, identity) => (response, Some(identity)),
+            Step::Failed(failure) => {
+                assert_eq!(failure.client_message, None, "the reason is only logged");
+                return Err(failure.reason);
             }
         };
-        match (client.evaluate_challenge(&answer), proven) {
+        match (client.evaluate_challenge(&response), identity) {
             (Ok(Some(next)), None) => message = next,
-            (Ok(None), Some(proven)) => return Ok(proven.principal.to_string()),
+            (Ok(None), Some(identity)) => return Ok(identity.principal.to_string()),
             other => panic!("{other:?}"),
         }
     }
@@ -86,35 +86,35 @@ fn messages_match_rfc_7677_example() {
     let server_nonce = "%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0";
     let mut server = SaslServer::new(Mechanism::Scram(Hash::Sha256), server_nonce.to_owned());
     let users = single_user("user", Hash::Sha256, "pencil");
-    let said = |bytes: &[u8]| String::from_utf8(bytes.to_vec()).expect("text");
+    let to_text = |bytes: &[u8]| String::from_utf8(bytes.to_vec()).expect("text");
 
     let first = client.initial_response();
-    assert_eq!(said(&first), "n,,n=user,r=rOprNGfwEbeRWgbNEkqO");
-    let Step::Continue(answer) = server.evaluate_response(&first, &users) else {
+    assert_eq!(to_text(&first), "n,,n=user,r=rOprNGfwEbeRWgbNEkqO");
+    let Step::Continue(response) = server.evaluate_response(&first, &users) else {
         panic!("refused");
     };
     assert_eq!(
-        said(&answer),
+        to_text(&response),
         "r=rOprNGfwEbeRWgbNEkqO%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0,s=W22ZaJ0SNY7soEsUEjb6gQ==,i=4096"
     );
     let last = client
-        .evaluate_challenge(&answer)
+        .evaluate_challenge(&response)
         .expect("trusted")
         .expect("a proof");
     assert_eq!(
-        said(&last),
+        to_text(&last),
         "c=biws,r=rOprNGfwEbeRWgbNEkqO%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0,\
          p=dHzbZapWIk4jUhN+Ute9ytag9zjfMHgsqmmiz7AndVQ="
     );
-    let Step::Done(answer, proven) = server.evaluate_response(&last, &users) else {
+    let Step::Done(response, identity) = server.evaluate_response(&last, &users) else {
         panic!("refused");
     };
     assert_eq!(
-        said(&answer),
+        to_text(&response),
         "v=6rriTRBi23WpRR/wtup+mMhUZUn/dB5nLTJRsjl95G4="
     );
-    assert_eq!(proven.principal.to_string(), "User:user");
-    assert_eq!(client.evaluate_challenge(&answer), Ok(None));
+    assert_eq!(identity.principal.to_string(), "User:user");
+    assert_eq!(client.evaluate_challenge(&response), Ok(None));
     assert!(
         matches!(server.evaluate_response(&last, &users), Step::Failed(_)),
         "it is over"
@@ -147,23 +147,23 @@ fn delegation_token_authenticates_its_owner_until_expiry() {
             "client".to_owned(),
         );
         let mut server = SaslServer::new(client.mechanism(), "server".to_owned());
-        let Step::Continue(answer) = server.evaluate_response(&client.initial_response(), &users)
+        let Step::Continue(response) = server.evaluate_response(&client.initial_response(), &users)
         else {
             return None;
         };
         let last = client
-            .evaluate_challenge(&answer)
+            .evaluate_challenge(&response)
             .expect("trusted")
             .expect("a proof");
         match server.evaluate_response(&last, &users) {
-            Step::Done(_, proven) => Some(proven),
+            Step::Done(_, identity) => Some(identity),
             other => panic!("{other:?}"),
         }
     };
-    let proven = log_in("token", true).expect("let in");
-    assert_eq!(proven.principal.to_string(), "User:alice");
-    assert!(proven.principal.token_authenticated);
-    assert_eq!(proven.expires, Some(Timestamp(7)));
+    let identity = log_in("token", true).expect("let in");
+    assert_eq!(identity.principal.to_string(), "User:alice");
+    assert!(identity.principal.token_authenticated);
+    assert_eq!(identity.expires, Some(Timestamp(7)));
     assert_eq!(log_in("token", false), None, "a token is not a user");
     assert_eq!(log_in("bob", true), None, "a user is not a token");
 }
@@ -178,11 +178,11 @@ fn replayed_exchange_is_rejected() {
     let mechanism = Mechanism::Scram(Hash::Sha256);
     let mut server = SaslServer::new(mechanism, "one".to_owned());
     let first = client.initial_response();
-    let Step::Continue(answer) = server.evaluate_response(&first, &users) else {
+    let Step::Continue(response) = server.evaluate_response(&first, &users) else {
         panic!("refused");
     };
     let last = client
-        .evaluate_challenge(&answer)
+        .evaluate_challenge(&response)
         .expect("trusted")
         .expect("a proof");
     assert!(matches!(
@@ -195,17 +195,17 @@ fn replayed_exchange_is_rejected() {
         later.evaluate_response(&first, &users),
         Step::Continue(_)
     ));
-    let Step::Failed(refusal) = later.evaluate_response(&last, &users) else {
+    let Step::Failed(failure) = later.evaluate_response(&last, &users) else {
         panic!("a replay was accepted");
     };
-    assert!(refusal.reason.contains("nonce"), "{refusal:?}");
+    assert!(failure.reason.contains("nonce"), "{failure:?}");
 }
 
 #[test]
 fn client_rejects_invalid_server_messages() {
-    let known = credentials("alice", "secret", Hash::Sha256);
-    let attempt = || SaslClient::new(&known, "client".to_owned());
-    for (answer, why) in [
+    let valid = credentials("alice", "secret", Hash::Sha256);
+    let attempt = || SaslClient::new(&valid, "client".to_owned());
+    for (response, expected) in [
         ("r=other,s=YWJj,i=4096", "nonce does not match"),
         ("r=client,s=YWJj,i=4096", "nonce does not match"),
         ("r=clientserver,s=YWJj,i=1", "iterations"),
@@ -213,9 +213,9 @@ fn client_rejects_invalid_server_messages() {
         ("hello", "SCRAM"),
     ] {
         let failed = attempt()
-            .evaluate_challenge(answer.as_bytes())
-            .expect_err(answer);
-        assert!(failed.0.contains(why), "{failed}");
+            .evaluate_challenge(response.as_bytes())
+            .expect_err(response);
+        assert!(failed.0.contains(expected), "{failed}");
     }
     let mut client = attempt();
     let proof = client.evaluate_challenge(b"r=clientserver,s=YWJj,i=4096");
@@ -229,17 +229,17 @@ fn client_rejects_invalid_server_messages() {
 #[test]
 fn debug_output_hides_secrets() {
     let users = single_user("alice", Hash::Sha256, "hunter2");
-    let known = credentials("alice", "hunter2", Hash::Sha256);
+    let valid = credentials("alice", "hunter2", Hash::Sha256);
     let plain = Credentials {
         mechanism: Mechanism::Plain,
-        ..known.clone()
+        ..valid.clone()
     };
-    let attempts = [&known, &plain].map(|known| SaslClient::new(known, "x".to_owned()));
-    let mut server = SaslServer::new(known.mechanism, "y".to_owned());
+    let attempts = [&valid, &plain].map(|valid| SaslClient::new(valid, "x".to_owned()));
+    let mut server = SaslServer::new(valid.mechanism, "y".to_owned());
     server.evaluate_response(&attempts[0].initial_response(), &users);
-    let shown = format!("{known:?} {attempts:?} {server:?} {:?}", users.2);
-    assert!(!shown.contains("hunter2"), "{shown}");
-    assert!(!shown.contains("104, 117, 110"), "{shown}");
+    let debug_output = format!("{valid:?} {attempts:?} {server:?} {:?}", users.2);
+    assert!(!debug_output.contains("hunter2"), "{debug_output}");
+    assert!(!debug_output.contains("104, 117, 110"), "{debug_output}");
 }
 
 #[test]
@@ -267,10 +267,3 @@ fn old_librdkafka_duplicated_nonce_is_accepted_if_password_is_correct() {
     assert!(!is_accepted("otherclientserver", "secret"));
     assert!(!is_accepted("clientclient", "secret"));
 }
-// RENAME all answer response
-// RENAME all proven identity
-// RENAME all refusal failure
-// RENAME all said to_text
-// RENAME all known valid
-// RENAME all why expected
-// RENAME all shown debug_output

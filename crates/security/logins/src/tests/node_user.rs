@@ -26,13 +26,17 @@ pub(super) fn node(controller_listeners: &str) -> Fixture {
 
 #[test]
 fn second_controller_listener_accepts_the_configured_user() {
-    let mut bench = node("CONTROLLER,CLIENTS");
-    assert!(bench.log_in(&credentials(SCRAM, "node", "wrong")).is_err());
+    let mut fixture = node("CONTROLLER,CLIENTS");
+    assert!(
+        fixture
+            .log_in(&credentials(SCRAM, "node", "wrong"))
+            .is_err()
+    );
     let other_mechanism = credentials(Mechanism::Scram(Hash::Sha512), "node", "secret");
-    assert!(bench.log_in(&other_mechanism).is_err());
+    assert!(fixture.log_in(&other_mechanism).is_err());
     let configured = credentials(SCRAM, "node", "secret");
-    bench.log_in(&configured).expect("authenticated");
-    assert_eq!(bench.principal(), Ok("User:node".to_owned()));
+    fixture.log_in(&configured).expect("authenticated");
+    assert_eq!(fixture.principal(), Ok("User:node".to_owned()));
 }
 
 #[test]
@@ -43,10 +47,13 @@ fn client_listener_rejects_the_user_of_its_login_module() {
 
 #[test]
 fn metadata_credentials_replace_configured_password() {
-    let mut bench = node("CONTROLLER,CLIENTS");
-    bench.apply_records(&[scram_user("node", "new")]);
-    assert!(bench.log_in(&credentials(SCRAM, "node", "secret")).is_err());
+    let mut fixture = node("CONTROLLER,CLIENTS");
+    fixture.apply_records(&[scram_user("node", "new")]);
+    assert!(
+        fixture
+            .log_in(&credentials(SCRAM, "node", "secret"))
+            .is_err()
+    );
     let new = credentials(SCRAM, "node", "new");
-    bench.log_in(&new).expect("authenticated");
+    fixture.log_in(&new).expect("authenticated");
 }
-// RENAME all bench fixture

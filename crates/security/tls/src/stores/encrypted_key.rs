@@ -20,15 +20,15 @@ pub(super) fn decrypt(
     der: &[u8],
     password: &str,
 ) -> Result<PrivatePkcs8KeyDer<'static>, StoreError> {
-    let fields = Vec::<AnyRef<'_>>::from_der(der).map_err(corrupt)?;
+    let fields = Vec::<AnyRef<'_>>::from_der(der).map_err(corrupt_key_error)?;
     let [algorithm, ciphertext] = fields[..] else {
-        return Err(corrupt("it does not have two fields"));
+        return Err(corrupt_key_error("it does not have two fields"));
     };
-    let algorithm: AlgorithmIdentifierRef<'_> = algorithm.decode_as().map_err(corrupt)?;
+    let algorithm: AlgorithmIdentifierRef<'_> = algorithm.decode_as().map_err(corrupt_key_error)?;
     let key = if algorithm.oid == PBE_SHA1_3DES {
-        let parameters = algorithm.parameters_any().map_err(corrupt)?;
+        let parameters = algorithm.parameters_any().map_err(corrupt_key_error)?;
         decrypt_3des(
-            &parameters.decode_as().map_err(corrupt)?,
+            &parameters.decode_as().map_err(corrupt_key_error)?,
             ciphertext.value(),
             password,
         )?
@@ -67,14 +67,14 @@ fn decrypt_3des(
         derive(Pkcs12KeyType::EncryptionKey, 24)?,
         derive(Pkcs12KeyType::Iv, 8)?,
     );
-    let cipher = cbc::Decryptor::<des::TdesEde3>::new_from_slices(&key, &iv).map_err(corrupt)?;
+    let cipher =
+        cbc::Decryptor::<des::TdesEde3>::new_from_slices(&key, &iv).map_err(corrupt_key_error)?;
     cipher
         .decrypt_padded_vec::<Pkcs7>(ciphertext)
         .map_err(|_| StoreError::PasswordWrong)
 }
 
-// RENAME corrupt corrupt_key_error
-fn corrupt(error: impl std::fmt::Display) -> StoreError {
+fn corrupt_key_error(error: impl std::fmt::Display) -> StoreError {
     StoreError::Corrupt(format!("the encrypted private key: {error}"))
 }
 

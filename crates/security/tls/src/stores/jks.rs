@@ -37,8 +37,8 @@ struct Cursor<'a>(&'a [u8]);
 
 impl<'a> Cursor<'a> {
     fn take(&mut self, len: usize) -> Result<&'a [u8], StoreError> {
-        let short = || StoreError::Corrupt("the file is truncated".to_owned());
-        let (taken, rest) = self.0.split_at_checked(len).ok_or_else(short)?;
+        let truncated = || StoreError::Corrupt("the file is truncated".to_owned());
+        let (taken, rest) = self.0.split_at_checked(len).ok_or_else(truncated)?;
         self.0 = rest;
         Ok(taken)
     }
@@ -50,8 +50,7 @@ impl<'a> Cursor<'a> {
             .fold(0, |number, byte| number << 8 | u32::from(*byte)))
     }
 
-    // RENAME text read_string
-    fn text(&mut self) -> Result<&'a [u8], StoreError> {
+    fn read_string(&mut self) -> Result<&'a [u8], StoreError> {
         let bytes = self.take(2)?;
         let len = bytes
             .iter()
@@ -59,18 +58,16 @@ impl<'a> Cursor<'a> {
         self.take(len)
     }
 
-    // RENAME bytes read_bytes
-    fn bytes(&mut self) -> Result<&'a [u8], StoreError> {
+    fn read_bytes(&mut self) -> Result<&'a [u8], StoreError> {
         let len = self.read_u32()? as usize;
         self.take(len)
     }
 
-    // RENAME certificate read_certificate
-    fn certificate(&mut self, version: u32) -> Result<&'a [u8], StoreError> {
+    fn read_certificate(&mut self, version: u32) -> Result<&'a [u8], StoreError> {
         if version > 1 {
-            self.text()?;
+            self.read_string()?;
         }
-        self.bytes()
+        self.read_bytes()
     }
 }
 
@@ -78,10 +75,12 @@ fn utf16(password: &str) -> Vec<u8> {
     password.encode_utf16().flat_map(u16::to_be_bytes).collect()
 }
 
-// RENAME read read_entries
-fn read<'a>(bytes: &'a [u8], password: Option<&str>) -> Result<Entries<'a>, StoreError> {
-    let short = || StoreError::Corrupt("the file is truncated".to_owned());
-    let end = bytes.len().checked_sub(DIGEST_BYTES).ok_or_else(short)?;
+fn read_entries<'a>(bytes: &'a [u8], password: Option<&str>) -> Result<Entries<'a>, StoreError> {
+    let truncated = || StoreError::Corrupt("the file is truncated".to_owned());
+    let end = bytes
+        .len()
+        .checked_sub(DIGEST_BYTES)
+        .ok_or_else(truncated)?;
     let (content, digest) = bytes.split_at(end);
     if let Some(password) = password {
         let mut hasher = Sha1::new();
@@ -104,19 +103,19 @@ fn read<'a>(bytes: &'a [u8], password: Option<&str>) -> Result<Entries<'a>, Stor
     let mut entries = Entries::default();
     for _ in 0..count {
         let tag = rest.read_u32()?;
-        let _name = rest.text()?;
+        let _name = rest.read_string()?;
         let _time = rest.take(8)?;
         match tag {
             PRIVATE_KEY => {
-                let key = rest.bytes()?;
+                let key = rest.read_bytes()?;
                 let certificates = rest.read_u32()?;
                 let mut chain = Vec::new();
                 for _ in 0..certificates {
-                    chain.push(rest.certificate(version)?);
+                    chain.push(rest.read_certificate(version)?);
                 }
                 entries.keys.push(KeyEntry { key, chain });
             }
-            TRUSTED_CERTIFICATE => entries.trusted.push(rest.certificate(version)?),
+            TRUSTED_CERTIFICATE => entries.trusted.push(rest.read_certificate(version)?),
             _ => {
                 return Err(StoreError::Corrupt(format!(
                     "entries of kind {tag} are not known"
@@ -130,30 +129,30 @@ fn read<'a>(bytes: &'a [u8], password: Option<&str>) -> Result<Entries<'a>, Stor
 /// Decrypts a key. It is XORed with a chain of SHA-1 digests seeded by the salt, and followed by a
 /// checksum of the plaintext.
 fn decrypt_key(key: &[u8], password: &str) -> Result<Vec<u8>, StoreError> {
-    let damaged =
+    let corrupt =
         |error: pkcs8::der::Error| StoreError::Corrupt(format!("its private key: {error}"));
-    let mut reader = SliceReader::new(key).map_err(damaged)?;
+    let mut reader = SliceReader::new(key).map_err(corrupt)?;
     let (algorithm, data) = reader
         .sequence(|inner| {
             let algorithm = AlgorithmIdentifierRef::decode(inner)?;
             let data = <&OctetStringRef>::decode(inner)?;
             Ok::<_, pkcs8::der::Error>((algorithm, data))
         })
-        .map_err(damaged)?;
+        .map_err(corrupt)?;
     if algorithm.oid.to_string() != KEY_PROTECTOR {
-        let why = format!(
+        let reason = format!(
             "its private key is encrypted with {}, which JKS does not know",
             algorithm.oid
         );
-        return Err(StoreError::Corrupt(why));
+        return Err(StoreError::Corrupt(reason));
     }
-    let short = || StoreError::Corrupt("its private key is too short".to_owned());
+    let truncated = || StoreError::Corrupt("its private key is too short".to_owned());
     let (salt, rest) = data
         .as_bytes()
         .split_at_checked(DIGEST_BYTES)
-        .ok_or_else(short)?;
-    let end = rest.len().checked_sub(DIGEST_BYTES).ok_or_else(short)?;
-    let (hidden, check) = rest.split_at(end);
+        .ok_or_else(truncated)?;
+    let end = rest.len().checked_sub(DIGEST_BYTES).ok_or_else(truncated)?;
+    let (ciphertext, checksum) = rest.split_at(end);
     let password = utf16(password);
     let digest_of = |bytes: &[u8]| {
         let mut hasher = Sha1::new();
@@ -161,14 +160,14 @@ fn decrypt_key(key: &[u8], password: &str) -> Result<Vec<u8>, StoreError> {
         hasher.update(bytes);
         hasher.finalize()
     };
-    let mut clear = Vec::with_capacity(hidden.len());
+    let mut plaintext = Vec::with_capacity(ciphertext.len());
     let mut mask = digest_of(salt);
-    for piece in hidden.chunks(DIGEST_BYTES) {
-        clear.extend(piece.iter().zip(&mask).map(|(byte, mask)| byte ^ mask));
+    for piece in ciphertext.chunks(DIGEST_BYTES) {
+        plaintext.extend(piece.iter().zip(&mask).map(|(byte, mask)| byte ^ mask));
         mask = digest_of(&mask);
     }
-    match digest_of(&clear).as_slice() == check {
-        true => Ok(clear),
+    match digest_of(&plaintext).as_slice() == checksum {
+        true => Ok(plaintext),
         false => Err(StoreError::PasswordWrong),
     }
 }
@@ -178,12 +177,12 @@ pub(crate) fn identity(
     store_password: Option<&str>,
     key_password: Option<&str>,
 ) -> Result<Identity, StoreError> {
-    let entries = read(bytes, store_password)?;
-    let found = entries.keys.first().ok_or(StoreError::NoKey)?;
+    let entries = read_entries(bytes, store_password)?;
+    let entry = entries.keys.first().ok_or(StoreError::NoKey)?;
     let password = key_password.ok_or(StoreError::PasswordMissing)?;
     Ok(Identity {
-        key: PrivatePkcs8KeyDer::from(decrypt_key(found.key, password)?).into(),
-        chain: found.chain.iter().map(|der| der.to_vec().into()).collect(),
+        key: PrivatePkcs8KeyDer::from(decrypt_key(entry.key, password)?).into(),
+        chain: entry.chain.iter().map(|der| der.to_vec().into()).collect(),
     })
 }
 
@@ -192,16 +191,8 @@ pub(crate) fn trusted(
     bytes: &[u8],
     password: Option<&str>,
 ) -> Result<Vec<CertificateDer<'static>>, StoreError> {
-    let entries = read(bytes, password)?;
-    let own = entries.keys.iter().filter_map(|key| key.chain.first());
-    let all = entries.trusted.iter().chain(own);
+    let entries = read_entries(bytes, password)?;
+    let leaves = entries.keys.iter().filter_map(|key| key.chain.first());
+    let all = entries.trusted.iter().chain(leaves);
     Ok(all.map(|der| der.to_vec().into()).collect())
 }
-// RENAME all damaged corrupt
-// RENAME all why reason
-// RENAME all hidden ciphertext
-// RENAME all clear plaintext
-// RENAME all check checksum
-// RENAME all found entry
-// RENAME all own leaves
-// RENAME all short truncated

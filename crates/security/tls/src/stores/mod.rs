@@ -61,11 +61,11 @@ pub fn identity(
     store_password: Option<&str>,
     key_password: Option<&str>,
 ) -> Result<Identity, StoreError> {
-    let of_key = key_password.or(store_password);
+    let effective_key_password = key_password.or(store_password);
     let identity = match Format::detect(bytes)? {
         Format::Pem => pem::identity(bytes, bytes, key_password)?,
         Format::Pkcs12 => pkcs12::identity(bytes, store_password)?,
-        Format::Jks => jks::identity(bytes, store_password, of_key)?,
+        Format::Jks => jks::identity(bytes, store_password, effective_key_password)?,
     };
     match identity.chain.is_empty() {
         true => Err(StoreError::NoCertificate),
@@ -91,12 +91,12 @@ pub fn trusted(
     bytes: &[u8],
     store_password: Option<&str>,
 ) -> Result<Vec<CertificateDer<'static>>, StoreError> {
-    let found = match Format::detect(bytes)? {
+    let certificates = match Format::detect(bytes)? {
         Format::Pem => pem::certificates(bytes)?,
         Format::Pkcs12 => pkcs12::trusted(bytes, store_password)?,
         Format::Jks => jks::trusted(bytes, store_password)?,
     };
-    if let Some(index) = found
+    if let Some(index) = certificates
         .iter()
         .position(|der| crate::certificate::parse(der).is_none())
     {
@@ -105,9 +105,9 @@ pub fn trusted(
             index + 1
         )));
     }
-    match found.is_empty() {
+    match certificates.is_empty() {
         true => Err(StoreError::NoCertificate),
-        false => Ok(found),
+        false => Ok(certificates),
     }
 }
 
@@ -118,5 +118,3 @@ pub(crate) fn revocation_lists(bytes: &[u8]) -> Result<Vec<u8>, StoreError> {
         false => Ok(bytes.to_vec()),
     }
 }
-// RENAME all of_key effective_key_password
-// RENAME all found certificates

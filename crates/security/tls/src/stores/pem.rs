@@ -24,17 +24,16 @@ pub(crate) fn is_pem(bytes: &[u8]) -> bool {
 /// A section's label and decoded content.
 type Section = (String, Vec<u8>);
 
-// RENAME sections parse_sections
-fn sections(bytes: &[u8]) -> Result<Vec<Section>, StoreError> {
+fn parse_sections(bytes: &[u8]) -> Result<Vec<Section>, StoreError> {
     let text = String::from_utf8_lossy(bytes);
-    let damaged = |why: String| StoreError::Corrupt(why);
-    let mut found = Vec::new();
+    let corrupt = |reason: String| StoreError::Corrupt(reason);
+    let mut parsed = Vec::new();
     for piece in text.split(BEGIN).skip(1) {
-        let named = piece.split_once(DASHES);
-        let (name, rest) = named.ok_or_else(|| damaged("a section has no name".to_owned()))?;
+        let header = piece.split_once(DASHES);
+        let (name, rest) = header.ok_or_else(|| corrupt("a section has no name".to_owned()))?;
         let (body, _) = rest
             .split_once(END)
-            .ok_or_else(|| damaged(format!("{name} has no end")))?;
+            .ok_or_else(|| corrupt(format!("{name} has no end")))?;
         // Old encrypted keys begin with lines such as `Proc-Type: 4,ENCRYPTED`.
         if body.contains("Proc-Type:") {
             return Err(encrypted_key::unsupported(
@@ -43,29 +42,29 @@ fn sections(bytes: &[u8]) -> Result<Vec<Section>, StoreError> {
         }
         let body: String = body.split_whitespace().collect();
         let content = Base64::decode_vec(&body);
-        let content = content.map_err(|error| damaged(format!("{name}: {error}")))?;
-        found.push((name.to_owned(), content));
+        let content = content.map_err(|error| corrupt(format!("{name}: {error}")))?;
+        parsed.push((name.to_owned(), content));
     }
-    Ok(found)
+    Ok(parsed)
 }
 
 pub(crate) fn certificates(bytes: &[u8]) -> Result<Vec<CertificateDer<'static>>, StoreError> {
-    let mut found = sections(bytes)?;
-    found.retain(|(name, _)| {
+    let mut parsed = parse_sections(bytes)?;
+    parsed.retain(|(name, _)| {
         matches!(
             name.as_str(),
             "CERTIFICATE" | "X509 CERTIFICATE" | "TRUSTED CERTIFICATE"
         )
     });
     // The attributes can restrict or distrust the certificate, so they must not be ignored.
-    if found.iter().any(has_trust_attributes) {
+    if parsed.iter().any(has_trust_attributes) {
         return Err(StoreError::Unsupported(
             "it has a TRUSTED CERTIFICATE with OpenSSL trust attributes, which are not supported. \
              Convert each certificate that you trust with openssl x509 -in FILE"
                 .to_owned(),
         ));
     }
-    Ok(found.into_iter().map(|(_, der)| der.into()).collect())
+    Ok(parsed.into_iter().map(|(_, der)| der.into()).collect())
 }
 
 /// Returns whether a section has OpenSSL trust attributes, which follow the encoded certificate.
@@ -84,7 +83,7 @@ pub(crate) fn identity(
     if chain.is_empty() {
         return Err(StoreError::NoCertificate);
     }
-    for (name, der) in sections(key)? {
+    for (name, der) in parse_sections(key)? {
         let key: PrivateKeyDer<'static> = match name.as_str() {
             "PRIVATE KEY" => PrivatePkcs8KeyDer::from(der).into(),
             "RSA PRIVATE KEY" => PrivatePkcs1KeyDer::from(der).into(),
@@ -106,12 +105,8 @@ pub(crate) fn identity(
 
 /// Returns the revocation lists as concatenated DER.
 pub(crate) fn revocation_lists(bytes: &[u8]) -> Result<Vec<u8>, StoreError> {
-    let lists = sections(bytes)?
+    let lists = parse_sections(bytes)?
         .into_iter()
         .filter(|(name, _)| name == "X509 CRL");
     Ok(lists.flat_map(|(_, der)| der).collect())
 }
-// RENAME all damaged corrupt
-// RENAME all why reason
-// RENAME all found parsed
-// RENAME all named header

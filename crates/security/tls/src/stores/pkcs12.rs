@@ -16,8 +16,7 @@ fn to_store_error(error: Error, password: Option<&str>) -> StoreError {
     }
 }
 
-// RENAME owned to_certificate_der
-fn owned(certificate: &Certificate) -> CertificateDer<'static> {
+fn to_certificate_der(certificate: &Certificate) -> CertificateDer<'static> {
     certificate.as_der().to_vec().into()
 }
 
@@ -25,7 +24,7 @@ pub(crate) fn identity(bytes: &[u8], password: Option<&str>) -> Result<Identity,
     let text = password.unwrap_or_default();
     let store = KeyStore::from_pkcs12(bytes, text, Pkcs12ImportPolicy::Strict)
         .map_err(|error| to_store_error(error, password))?;
-    let Some((_, found)) = store.private_key_chain() else {
+    let Some((_, key_chain)) = store.private_key_chain() else {
         let archive = Pkcs12Archive::from_pkcs12(bytes, text);
         let has_key = archive.is_ok_and(|archive| !archive.keys.is_empty());
         return Err(match has_key {
@@ -34,8 +33,8 @@ pub(crate) fn identity(bytes: &[u8], password: Option<&str>) -> Result<Identity,
         });
     };
     Ok(Identity {
-        key: PrivatePkcs8KeyDer::from(found.key().as_der().to_vec()).into(),
-        chain: found.certs().iter().map(owned).collect(),
+        key: PrivatePkcs8KeyDer::from(key_chain.key().as_der().to_vec()).into(),
+        chain: key_chain.certs().iter().map(to_certificate_der).collect(),
     })
 }
 
@@ -51,25 +50,26 @@ pub(crate) fn trusted(
         Pkcs12Archive::from_pkcs12(bytes, text).map_err(|error| to_store_error(error, password))?;
     let marked = archive.certs.iter().any(|bag| bag.trusted);
     if archive.keys.is_empty() && !marked {
-        return Ok(archive.certs.iter().map(|bag| owned(&bag.cert)).collect());
+        return Ok(archive
+            .certs
+            .iter()
+            .map(|bag| to_certificate_der(&bag.cert))
+            .collect());
     }
-    let of_keys = |bag: &&p12_keystore::CertificateBag| {
-        let own = bag.local_key_id.as_deref();
-        own.is_some_and(|own| {
+    let belongs_to_key = |bag: &&p12_keystore::CertificateBag| {
+        let key_id = bag.local_key_id.as_deref();
+        key_id.is_some_and(|key_id| {
             let mut keys = archive.keys.iter();
             keys.any(|key| {
                 key.local_key_id
                     .as_ref()
-                    .is_some_and(|id| id.as_ref() == own)
+                    .is_some_and(|id| id.as_ref() == key_id)
             })
         })
     };
     let trusted = archive
         .certs
         .iter()
-        .filter(|bag| bag.trusted || of_keys(bag));
-    Ok(trusted.map(|bag| owned(&bag.cert)).collect())
+        .filter(|bag| bag.trusted || belongs_to_key(bag));
+    Ok(trusted.map(|bag| to_certificate_der(&bag.cert)).collect())
 }
-// RENAME all found key_chain
-// RENAME all of_keys belongs_to_key
-// RENAME all own key_id

@@ -38,9 +38,9 @@ pub(crate) fn chain(name: &str) -> Vec<CertificateDer<'static>> {
 }
 
 pub(crate) fn identity(name: &str) -> Identity {
-    let own = format!("{name}.key");
-    let key = file(match path(&own).exists() {
-        true => &own,
+    let key_file = format!("{name}.key");
+    let key = file(match path(&key_file).exists() {
+        true => &key_file,
         false => "shared.key",
     });
     let store = [key, file(&format!("{name}.crt"))].concat();
@@ -114,4 +114,3 @@ fn transfer(from: &mut Connection, to: &mut Connection) -> io::Result<()> {
     }
     Ok(())
 }
-// RENAME all own key_file

@@ -18,7 +18,7 @@ use super::copying::{
 };
 use super::filter::{BatchFilter, GroupContext, LastBatch};
 use super::offset_map::OffsetMap;
-use super::selection::{Footprint, group};
+use super::selection::{SegmentSizes, group_segments};
 use super::transactions::TransactionTracker;
 use crate::config::LogConfig;
 use crate::error::LogError;
@@ -30,15 +30,13 @@ pub struct CleaningStats {
     /// The first dirty offset before the cleaning.
     pub from: Offset,
     /// The first dirty offset after the cleaning.
-    // RENAME below cleaned_end
-    pub below: Offset,
+    pub cleaned_end: Offset,
     /// Total size of the replaced segments.
     pub bytes_before: u64,
     /// Total size of the new segments.
     pub bytes_after: u64,
     /// Number of records that were removed because they have no key.
-    // RENAME without_key keyless_records
-    pub without_key: u64,
+    pub keyless_records: u64,
     /// When the first of the remaining tombstones and markers expires.
     pub next_delete_horizon: Option<Timestamp>,
 }
@@ -63,16 +61,14 @@ pub struct Cleaning {
     pub(super) sources: Vec<SourceSegment>,
     /// The dirty offset range.
     pub(super) range: Range<Offset>,
-    // RENAME rules filter
-    pub(super) rules: BatchFilter,
+    pub(super) filter: BatchFilter,
     /// Legacy tombstones are retained in segments that were appended to after this time.
     pub(super) old_tombstones_since: Timestamp,
     /// The log's truncation counter when the cleaning began.
     pub(super) truncations: u64,
     pub(super) file: Arc<dyn File>,
     step_bytes: AtomicU64,
-    // RENAME work state
-    work: Mutex<CleaningState>,
+    state: Mutex<CleaningState>,
 }
 
 impl std::fmt::Debug for Cleaning {
@@ -86,10 +82,8 @@ impl std::fmt::Debug for Cleaning {
 
 /// The mutable state of a cleaning.
 pub(super) struct CleaningState {
-    // RENAME map offset_map
-    pub(super) map: OffsetMap,
-    // RENAME stage phase
-    pub(super) stage: Phase,
+    pub(super) offset_map: OffsetMap,
+    pub(super) phase: Phase,
     /// Aborted transactions for the second pass.
     pub(super) aborted: Vec<AbortedTransaction>,
     pub(super) groups: Vec<Range<usize>>,
@@ -121,8 +115,7 @@ pub(super) enum Phase {
 pub(super) struct GroupCopy {
     /// Index into the cleaning's `groups`.
     pub(super) group_index: usize,
-    // RENAME walk reader
-    pub(super) walk: SegmentReader,
+    pub(super) reader: SegmentReader,
     pub(super) transactions: TransactionTracker,
     pub(super) group: GroupContext,
     pub(super) output: CleanedSegment,
@@ -144,21 +137,20 @@ pub(super) struct CleaningInputs {
 }
 
 impl Cleaning {
-    // RENAME local places source_count
-    pub(super) fn new(begun: CleaningInputs) -> Self {
-        let Range { start, end } = begun.range;
-        let places = begun.sources.len();
+    pub(super) fn new(inputs: CleaningInputs) -> Self {
+        let Range { start, end } = inputs.range;
+        let source_count = inputs.sources.len();
         // A partially cleaned segment is read again from its start.
-        let first = begun.sources.partition_point(|source| source.end <= start);
-        let ahead = begun.aborted.iter().copied();
-        let ahead = ahead.filter(|it| it.last_offset >= start).collect();
-        let work = CleaningState {
-            map: begun.map,
-            stage: Phase::Mapping(
-                SegmentReader::over(first..places),
-                TransactionTracker::new(ahead),
+        let first = inputs.sources.partition_point(|source| source.end <= start);
+        let dirty_aborted = inputs.aborted.iter().copied();
+        let dirty_aborted = dirty_aborted.filter(|it| it.last_offset >= start).collect();
+        let state = CleaningState {
+            offset_map: inputs.map,
+            phase: Phase::Mapping(
+                SegmentReader::over(first..source_count),
+                TransactionTracker::new(dirty_aborted),
             ),
-            aborted: begun.aborted,
+            aborted: inputs.aborted,
             groups: Vec::new(),
             replaced: Vec::new(),
             totals: CleaningStats {
@@ -169,17 +161,17 @@ impl Cleaning {
             error: None,
         };
         Self {
-            claim: begun.claim,
-            files: begun.files,
-            config: begun.config,
-            sources: begun.sources,
+            claim: inputs.claim,
+            files: inputs.files,
+            config: inputs.config,
+            sources: inputs.sources,
             range: start..end,
-            rules: begun.rules,
-            old_tombstones_since: begun.old_tombstones_since,
-            truncations: begun.truncations,
-            file: begun.file,
+            filter: inputs.rules,
+            old_tombstones_since: inputs.old_tombstones_since,
+            truncations: inputs.truncations,
+            file: inputs.file,
             step_bytes: AtomicU64::new(u64::MAX),
-            work: Mutex::new(work),
+            state: Mutex::new(state),
         }
     }
 
@@ -189,40 +181,42 @@ impl Cleaning {
         self.step_bytes.store(bytes.max(1), Ordering::Relaxed);
     }
 
-    // RENAME work lock_state
-    pub(super) fn work(&self) -> MutexGuard<'_, CleaningState> {
-        self.work.lock().unwrap_or_else(PoisonError::into_inner)
+    pub(super) fn lock_state(&self) -> MutexGuard<'_, CleaningState> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn step(&self, work: &mut CleaningState) -> Result<(), LogError> {
+    fn step(&self, state: &mut CleaningState) -> Result<(), LogError> {
         // Remove the replaced segments immediately; readers keep their open file handles. Waiting
         // for `file.delete.delay.ms` would keep the whole old log on disk next to its compacted
         // copy.
-        for base in std::mem::take(&mut work.replaced) {
+        for base in std::mem::take(&mut state.replaced) {
             self.files.remove_deleted(base)?;
         }
         let bytes_max = self.step_bytes.load(Ordering::Relaxed);
-        while work.bytes < bytes_max {
-            let goes_on = match &mut work.stage {
-                Phase::Mapping(walk, transactions) => {
-                    self.map_next(walk, transactions, &mut work.map, &mut work.bytes)?
-                }
+        while state.bytes < bytes_max {
+            let has_more = match &mut state.phase {
+                Phase::Mapping(reader, transactions) => self.map_next(
+                    reader,
+                    transactions,
+                    &mut state.offset_map,
+                    &mut state.bytes,
+                )?,
                 Phase::Copying(copying) => {
-                    let (bytes, totals) = (&mut work.bytes, &mut work.totals);
-                    self.copy_next(copying, &work.map, bytes, totals)?
+                    let (bytes, totals) = (&mut state.bytes, &mut state.totals);
+                    self.copy_next(copying, &state.offset_map, bytes, totals)?
                 }
                 Phase::Closing => {
-                    self.close(work.totals.below)?;
-                    work.stage = Phase::Closed;
+                    self.close(state.totals.cleaned_end)?;
+                    state.phase = Phase::Closed;
                     return Ok(());
                 }
                 Phase::Mapped | Phase::Copied(_) | Phase::Closed => return Ok(()),
             };
-            if !goes_on {
-                work.stage = match std::mem::take(&mut work.stage) {
+            if !has_more {
+                state.phase = match std::mem::take(&mut state.phase) {
                     Phase::Copying(copying) => Phase::Copied(copying),
                     _ => {
-                        self.group_segments(work);
+                        self.group_segments(state);
                         let environment = &self.files.environment;
                         environment.write_recovery_point(&self.files.partition, self.range.end)?;
                         Phase::Mapped
@@ -238,16 +232,16 @@ impl Cleaning {
     /// range or when the map is full.
     fn map_next(
         &self,
-        walk: &mut SegmentReader,
+        reader: &mut SegmentReader,
         transactions: &mut TransactionTracker,
         map: &mut OffsetMap,
         bytes: &mut u64,
     ) -> Result<bool, LogError> {
-        let batch = match walk.next(&self.files, &self.sources)? {
+        let batch = match reader.next(&self.files, &self.sources)? {
             ReadItem::Batch(batch) => batch,
-            ReadItem::SegmentEnd(place) => {
+            ReadItem::SegmentEnd(index) => {
                 // The last records of a segment may have been compacted away.
-                let end = self.sources.get(place).map_or(Offset::ZERO, |it| it.end);
+                let end = self.sources.get(index).map_or(Offset::ZERO, |it| it.end);
                 map.update_latest_offset(end + -1);
                 return Ok(true);
             }
@@ -264,7 +258,7 @@ impl Cleaning {
         let mut is_full = false;
         if has_keys {
             map.prefetch(&batch);
-            let noted = batch.for_each_key(self.rules.inflated_bytes_max, |record| {
+            let result = batch.for_each_key(self.filter.inflated_bytes_max, |record| {
                 let key = record.key.filter(|_| record.offset >= from);
                 is_full = key.is_some_and(|key| !map.put(key, record.offset));
                 match is_full {
@@ -272,7 +266,7 @@ impl Cleaning {
                     false => ControlFlow::Continue(()),
                 }
             });
-            noted.map_err(|error| malformed(&batch, &error))?;
+            result.map_err(|error| malformed_batch_error(&batch, &error))?;
         }
         if !is_full && header.last_offset() >= from {
             map.update_latest_offset(header.last_offset());
@@ -281,11 +275,14 @@ impl Cleaning {
     }
 
     /// Groups the segments that start within the mapped range. Each group becomes one new segment.
-    fn group_segments(&self, work: &mut CleaningState) {
-        let below = work.map.latest().map_or(self.range.start, Offset::next);
+    fn group_segments(&self, state: &mut CleaningState) {
+        let below = state
+            .offset_map
+            .latest()
+            .map_or(self.range.start, Offset::next);
         let sources = self.sources.iter().take_while(|it| it.base < below);
         let footprints: Vec<_> = sources
-            .map(|source| Footprint {
+            .map(|source| SegmentSizes {
                 base: source.base,
                 end: source.end,
                 bytes: source.size,
@@ -294,8 +291,8 @@ impl Cleaning {
             })
             .collect();
         let (bytes, index_bytes) = (self.config.segment_bytes, self.config.segment_index_bytes);
-        work.groups = group(&footprints, bytes, index_bytes);
-        work.totals.below = below;
+        state.groups = group_segments(&footprints, bytes, index_bytes);
+        state.totals.cleaned_end = below;
     }
 
     /// Filters and copies the next batch. Returns `false` when the new segment is complete.
@@ -306,10 +303,10 @@ impl Cleaning {
         bytes: &mut u64,
         totals: &mut CleaningStats,
     ) -> Result<bool, LogError> {
-        let batch = match copying.walk.next(&self.files, &self.sources)? {
+        let batch = match copying.reader.next(&self.files, &self.sources)? {
             ReadItem::Batch(batch) => batch,
-            ReadItem::SegmentEnd(place) => {
-                copying.group.keeps_old_tombstones = self.keeps_old_tombstones(place + 1);
+            ReadItem::SegmentEnd(index) => {
+                copying.group.keeps_old_tombstones = self.keeps_old_tombstones(index + 1);
                 return Ok(true);
             }
             ReadItem::End => {
@@ -320,38 +317,36 @@ impl Cleaning {
         };
         *bytes += batch.header().size_in_bytes() as u64;
         map.prefetch(&batch);
-        let judged = self
-            .rules
+        let filtered = self
+            .filter
             .filter(&copying.group, map, &mut copying.transactions, &batch)
-            .map_err(|error| malformed(&batch, &error))?;
-        totals.without_key += judged.without_key;
-        let horizons = [totals.next_delete_horizon, judged.delete_horizon];
+            .map_err(|error| malformed_batch_error(&batch, &error))?;
+        totals.keyless_records += filtered.keyless_records;
+        let horizons = [totals.next_delete_horizon, filtered.delete_horizon];
         totals.next_delete_horizon = horizons.into_iter().flatten().min();
-        if let Some(left) = judged.batch {
-            *bytes += copying.output.push(&self.files, &left, &self.config)?;
+        if let Some(retained) = filtered.batch {
+            *bytes += copying.output.push(&self.files, &retained, &self.config)?;
         }
         Ok(true)
     }
 
-    pub(super) fn keeps_old_tombstones(&self, place: usize) -> bool {
-        let source = self.sources.get(place);
+    pub(super) fn keeps_old_tombstones(&self, index: usize) -> bool {
+        let source = self.sources.get(index);
         source.is_none_or(|source| source.appended > self.old_tombstones_since)
     }
 
     /// Returns the filter context for the given range of source segments.
-    // RENAME local places indexes
-    // RENAME group group_context
-    pub(super) fn group(
+    pub(super) fn group_context(
         &self,
-        places: &Range<usize>,
+        indexes: &Range<usize>,
         producers: BTreeMap<ProducerId, LastBatch>,
     ) -> GroupContext {
-        let last = places.end.checked_sub(1);
+        let last = indexes.end.checked_sub(1);
         let last = last.and_then(|last| self.sources.get(last));
         GroupContext {
             end: last.map_or(self.range.end, |last| last.end),
             producers,
-            keeps_old_tombstones: self.keeps_old_tombstones(places.start),
+            keeps_old_tombstones: self.keeps_old_tombstones(indexes.start),
         }
     }
 
@@ -363,8 +358,7 @@ impl Cleaning {
     }
 }
 
-// RENAME malformed malformed_batch_error
-fn malformed(batch: &Batch, error: &BatchError) -> LogError {
+fn malformed_batch_error(batch: &Batch, error: &BatchError) -> LogError {
     let header = batch.header();
     corruption_error(header.base_offset..header.next_offset(), error.to_string())
 }
@@ -378,16 +372,16 @@ impl Job for Cleaning {
     }
 
     fn run(&self) -> io::Result<()> {
-        let mut work = self.work();
+        let mut state = self.lock_state();
         // Nothing may be written after the clean shutdown marker.
-        if work.error.is_some() || self.files.is_closed() || self.claim.is_revoked() {
+        if state.error.is_some() || self.files.is_closed() || self.claim.is_revoked() {
             return Ok(());
         }
-        match self.step(&mut work) {
+        match self.step(&mut state) {
             Err(LogError::Storage { operation, source }) => {
                 let error = LogError::Storage { operation, source };
                 if is_caused_by_log_change(&error) {
-                    work.error = Some(error);
+                    state.error = Some(error);
                     return Ok(());
                 }
                 let LogError::Storage { source, .. } = error else {
@@ -396,19 +390,10 @@ impl Job for Cleaning {
                 Err(source)
             }
             Err(error) => {
-                work.error = Some(error);
+                state.error = Some(error);
                 Ok(())
             }
             Ok(()) => Ok(()),
         }
     }
 }
-// RENAME all begun inputs
-// RENAME all ahead dirty_aborted
-// RENAME all goes_on has_more
-// RENAME all walk reader
-// RENAME all place index
-// RENAME all noted result
-// RENAME all judged filtered
-// RENAME all left retained
-// RENAME all work state

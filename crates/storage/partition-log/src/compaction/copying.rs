@@ -51,10 +51,10 @@ pub(super) struct SegmentReader {
 }
 
 impl SegmentReader {
-    pub(super) fn over(places: std::ops::Range<usize>) -> Self {
+    pub(super) fn over(indexes: std::ops::Range<usize>) -> Self {
         Self {
-            index: places.start,
-            end: places.end,
+            index: indexes.start,
+            end: indexes.end,
             open: None,
         }
     }
@@ -69,14 +69,14 @@ impl SegmentReader {
         };
         let (mut scan, expected) = match self.open.take() {
             Some(open) => open,
-            None => (open(files, source)?, source.base),
+            None => (open_source_segment(files, source)?, source.base),
         };
         match scan.next(source.base, expected)? {
             Some(Ok(batch)) => {
                 self.open = Some((scan, batch.header().next_offset()));
                 Ok(ReadItem::Batch(batch))
             }
-            Some(Err(bad)) => Err(corruption_error(expected..source.end, bad.reason)),
+            Some(Err(invalid)) => Err(corruption_error(expected..source.end, invalid.reason)),
             None => {
                 self.index += 1;
                 Ok(ReadItem::SegmentEnd(self.index - 1))
@@ -95,16 +95,15 @@ pub(super) fn corruption_error(offsets: std::ops::Range<Offset>, reason: String)
 
 /// Opens a source segment, bypassing the file cache. The compacted replacement has the same cache
 /// key, so a cached handle could refer to the wrong file.
-// RENAME open open_source_segment
-fn open(files: &LogFiles, source: &SourceSegment) -> Result<BatchScan, LogError> {
+fn open_source_segment(files: &LogFiles, source: &SourceSegment) -> Result<BatchScan, LogError> {
     let path = files.path(&file_name(source.base, FileKind::Log));
     let file = files.disk().open(&path, OpenMode::Read);
     let file = file.context(|| format!("opening {}", path.display()))?;
-    let there = file
+    let file_len = file
         .len()
         .context(|| format!("reading {}", path.display()))?;
-    if there < source.size {
-        let reason = format!("{} ends after {there} bytes", path.display());
+    if file_len < source.size {
+        let reason = format!("{} ends after {file_len} bytes", path.display());
         return Err(corruption_error(source.base..source.end, reason));
     }
     Ok(BatchScan::new(file, 0, source.size))
@@ -144,7 +143,7 @@ impl CleanedSegment {
         };
         let has_aborted = replaced.iter().any(|source| source.has_aborted);
         let mut segment = Segment::new(base, first.map_or(Timestamp::NONE, |first| first.created));
-        segment.appended = replaced
+        segment.last_append_time = replaced
             .last()
             .map_or(Timestamp::NONE, |last| last.appended);
         Ok(Self {
@@ -251,18 +250,18 @@ impl CleanedSegment {
         aborted: &[AbortedTransaction],
     ) -> Result<u64, LogError> {
         let bytes = self.write(files)?;
-        self.segment.index_time();
+        self.segment.index_max_timestamp();
         self.save_indexes()?;
-        let doing = || format!("compacting {}", files.partition);
+        let operation = || format!("compacting {}", files.partition);
         if let Some(file) = &self.transactions {
             let entries: Vec<_> = aborted.iter().map(AbortedTransaction::encode).collect();
             let entries: Vec<&[u8]> = entries.iter().map(<[u8; _]>::as_slice).collect();
-            file.write_all_at(&entries, 0).context(doing)?;
+            file.write_all_at(&entries, 0).context(operation)?;
             self.segment.has_aborted = !aborted.is_empty();
         }
         let files = [&self.log, &self.offsets, &self.times];
         for file in files.into_iter().chain(&self.transactions) {
-            file.sync_data().context(doing)?;
+            file.sync_data().context(operation)?;
         }
         self.pending = Vec::new();
         Ok(bytes)
@@ -278,7 +277,3 @@ pub(super) fn is_caused_by_log_change(error: &LogError) -> bool {
     };
     matches!(kind, ErrorKind::NotFound | ErrorKind::UnexpectedEof)
 }
-// RENAME all places indexes
-// RENAME all there file_len
-// RENAME all doing operation
-// RENAME all bad invalid

@@ -7,8 +7,8 @@ use std::time::Duration;
 use records::{Batch, BatchError, BatchHeader, RecordKey, RetainOptions, Retained};
 use types::{Offset, ProducerEpoch, ProducerId, Timestamp};
 
-use super::milliseconds;
 use super::offset_map::OffsetMap;
+use super::to_millis;
 use super::transactions::TransactionTracker;
 
 /// A producer's latest batch, which is retained to preserve its sequence number.
@@ -37,8 +37,7 @@ pub(super) struct BatchFilter {
     pub(super) keeps_tombstones: bool,
     pub(super) inflated_bytes_max: u64,
     /// End offset of the cleaned range.
-    // RENAME below cleaned_end
-    pub(super) below: Offset,
+    pub(super) cleaned_end: Offset,
     /// The offsets at which a new leader epoch starts, in ascending order.
     pub(super) epoch_boundaries: Vec<Offset>,
 }
@@ -59,8 +58,7 @@ pub(super) struct FilterResult {
     /// The batch to write, or `None` if it is removed entirely.
     pub(super) batch: Option<Batch>,
     /// Number of records that were removed because they have no key.
-    // RENAME without_key keyless_records
-    pub(super) without_key: u64,
+    pub(super) keyless_records: u64,
     /// When the retained tombstones or marker expire.
     pub(super) delete_horizon: Option<Timestamp>,
 }
@@ -76,44 +74,43 @@ impl BatchFilter {
     ) -> Result<FilterResult, BatchError> {
         let header = batch.header();
         let is_control = header.is_control();
-        let is_over = match is_control {
+        let is_discardable = match is_control {
             true => transactions.on_marker(batch),
             false => transactions.on_batch(header),
         };
         let horizon = header.delete_horizon();
         let has_expired = !self.keeps_tombstones && horizon.is_some_and(|it| it <= self.now);
-        let removes_all = is_over && (!is_control || has_expired);
-        let mut without_key = 0;
-        let terms = RetainOptions {
+        let removes_all = is_discardable && (!is_control || has_expired);
+        let mut keyless_records = 0;
+        let options = RetainOptions {
             inflated_bytes_max: self.inflated_bytes_max,
-            delete_horizon: Timestamp(
-                self.now
-                    .0
-                    .saturating_add(milliseconds(self.delete_retention)),
-            ),
-            is_expiring: is_over && is_control,
+            delete_horizon: Timestamp(self.now.0.saturating_add(to_millis(self.delete_retention))),
+            is_expiring: is_discardable && is_control,
         };
         let keeps_tombstones = match batch.is_old_format() {
             true => group.keeps_old_tombstones || self.keeps_tombstones,
             false => !has_expired,
         };
-        let left = match removes_all {
+        let retained = match removes_all {
             true => Retained::Nothing,
-            false => batch.retain(&terms, |record| {
-                is_control || is_kept(map, record, keeps_tombstones, &mut without_key)
+            false => batch.retain(&options, |record| {
+                is_control
+                    || should_retain_record(map, record, keeps_tombstones, &mut keyless_records)
             })?,
         };
-        let batch = match left {
+        let batch = match retained {
             Retained::Whole => Some(batch.clone()),
-            Retained::Rewritten(left) => Some(left),
-            Retained::Nothing if self.must_retain_empty(group, header) => Some(batch.emptied()?),
+            Retained::Rewritten(retained) => Some(retained),
+            Retained::Nothing if self.must_retain_empty(group, header) => {
+                Some(batch.without_records()?)
+            }
             Retained::Nothing => None,
         };
         let pending = batch.as_ref().filter(|_| !has_expired);
         Ok(FilterResult {
             delete_horizon: pending.and_then(|batch| batch.header().delete_horizon()),
             batch,
-            without_key,
+            keyless_records,
         })
     }
 
@@ -123,37 +120,31 @@ impl BatchFilter {
         let last = group.producers.get(&header.producer_id);
         let is_last = header.has_producer() && last.is_some_and(|last| last.matches(header));
         let end = header.next_offset();
-        is_last || end == self.below || end == group.end || self.borders_an_epoch(header)
+        is_last || end == self.cleaned_end || end == group.end || self.is_at_epoch_boundary(header)
     }
 
     /// Returns whether a batch is the first or last of its leader epoch. Such batches are retained
     /// because a new replica derives epoch start offsets from them. With a start offset that is too
     /// high, that replica, as leader, would let followers keep uncommitted records.
-    // RENAME borders_an_epoch is_at_epoch_boundary
-    fn borders_an_epoch(&self, header: &BatchHeader) -> bool {
+    fn is_at_epoch_boundary(&self, header: &BatchHeader) -> bool {
         let is_boundary = |offset| self.epoch_boundaries.binary_search(&offset).is_ok();
         is_boundary(header.base_offset) || is_boundary(header.next_offset())
     }
 }
 
-// RENAME is_kept should_retain_record
-fn is_kept(
+fn should_retain_record(
     map: &OffsetMap,
     record: RecordKey<'_>,
     keeps_tombstones: bool,
-    without_key: &mut u64,
+    keyless_records: &mut u64,
 ) -> bool {
     if map.latest().is_none_or(|latest| record.offset > latest) {
         return true;
     }
     let Some(key) = record.key else {
-        *without_key += 1;
+        *keyless_records += 1;
         return false;
     };
     let is_newest = map.get(key).is_none_or(|newest| record.offset >= newest);
     is_newest && (record.has_value || keeps_tombstones)
 }
-// RENAME all terms options
-// RENAME all left retained
-// RENAME all is_over is_discardable
-// RENAME all without_key keyless_records

@@ -4,12 +4,12 @@ use std::ops::Range;
 
 use types::{Now, Offset, Timestamp};
 
-use super::milliseconds;
+use super::to_millis;
 use crate::error::LogError;
 use crate::log::PartitionLog;
 use crate::names::FileKind;
 use crate::scan::HeaderScan;
-use crate::segment::FUTURE_SLACK_MS;
+use crate::segment::FUTURE_TIMESTAMP_TOLERANCE_MS;
 
 impl PartitionLog {
     /// Rolls the active segment if its first record is older than `max.compaction.lag.ms`, so that
@@ -35,18 +35,21 @@ impl PartitionLog {
 
     /// Returns the base offset of the first of these segments that `min.compaction.lag.ms`
     /// protects.
-    // RENAME first_too_young first_segment_within_min_lag
-    pub(super) fn first_too_young(
+    pub(super) fn first_segment_within_min_lag(
         &mut self,
         segments: Range<usize>,
         wall: Timestamp,
     ) -> Result<Option<Offset>, LogError> {
-        let lag = milliseconds(self.config.min_compaction_lag_ms);
+        let lag = to_millis(self.config.min_compaction_lag_ms);
         if lag == 0 {
             return Ok(None);
         }
         for index in segments {
-            if self.segment_time(index, FUTURE_SLACK_MS)?.0 > wall.0.saturating_sub(lag) {
+            if self
+                .retention_timestamp(index, FUTURE_TIMESTAMP_TOLERANCE_MS)?
+                .0
+                > wall.0.saturating_sub(lag)
+            {
                 return Ok(self.segments.get(index).map(|segment| segment.base));
             }
         }
@@ -63,9 +66,12 @@ impl PartitionLog {
         let Some(lag) = self.config.max_compaction_lag_ms else {
             return Ok(false);
         };
-        let due = wall.0.saturating_sub(milliseconds(lag));
+        let due = wall.0.saturating_sub(to_millis(lag));
         for index in segments {
-            if self.first_time(index)?.is_some_and(|first| first.0 < due) {
+            if self
+                .first_batch_time(index)?
+                .is_some_and(|first| first.0 < due)
+            {
                 return Ok(true);
             }
         }
@@ -74,8 +80,7 @@ impl PartitionLog {
 
     /// Returns the timestamp of a segment's first batch, or its creation time if that timestamp is
     /// missing or far in the future. Returns `None` for an empty segment.
-    // RENAME first_time first_batch_time
-    fn first_time(&mut self, index: usize) -> Result<Option<Timestamp>, LogError> {
+    fn first_batch_time(&mut self, index: usize) -> Result<Option<Timestamp>, LogError> {
         let Some(segment) = self.segments.get_mut(index).filter(|it| it.size > 0) else {
             return Ok(None);
         };

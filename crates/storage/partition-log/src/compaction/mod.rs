@@ -54,35 +54,35 @@ impl PartitionLog {
     ) -> Result<Option<Cleanable>, LogError> {
         let wall = self.files.environment.retention_time(now);
         let active = self.active_segment_base();
-        let from = self.first_dirty();
+        let from = self.first_dirty_offset();
         if !self.config.compacted || self.segments.len() < 2 {
             return Ok(None);
         }
         let mut end = stable_end.min(self.recovery_point).min(active);
-        let dirty = self.segment_of(from).unwrap_or(0)..self.segments.len() - 1;
-        if let Some(young) = self.first_too_young(dirty.clone(), wall)? {
-            end = end.min(young);
+        let dirty = self.segment_index_for(from).unwrap_or(0)..self.segments.len() - 1;
+        if let Some(protected_from) = self.first_segment_within_min_lag(dirty.clone(), wall)? {
+            end = end.min(protected_from);
         }
         let is_overdue = self.is_overdue(dirty, wall)?;
         let has_expired_tombstones = self.config.max_compaction_lag_ms.is_some()
             && from > self.log_start
             && self.next_delete_horizon.is_some_and(|at| at <= wall);
         let sizes = self.segments.iter().map(|it| (it.base, it.size));
-        let found = selection::cleanable(from, end, active, sizes.clone()).or_else(|| {
+        let candidate = selection::cleanable(from, end, active, sizes.clone()).or_else(|| {
             // Nothing is dirty, so the last clean segment is read again to find the tombstones.
             let mut bases = self.segments.iter().rev().map(|segment| segment.base);
-            let again = bases.find(|base| has_expired_tombstones && *base < from)?;
-            let found = selection::cleanable(again, end, active, sizes)?;
+            let last_clean_base = bases.find(|base| has_expired_tombstones && *base < from)?;
+            let candidate = selection::cleanable(last_clean_base, end, active, sizes)?;
             Some(Cleanable {
-                clean_bytes: found.clean_bytes + found.dirty_bytes,
+                clean_bytes: candidate.clean_bytes + candidate.dirty_bytes,
                 dirty_bytes: 0,
-                ..found
+                ..candidate
             })
         });
-        Ok(found.map(|found| Cleanable {
+        Ok(candidate.map(|candidate| Cleanable {
             is_overdue,
             has_expired_tombstones,
-            ..found
+            ..candidate
         }))
     }
 
@@ -102,8 +102,7 @@ impl PartitionLog {
     }
 
     /// Returns the first dirty offset. A checkpoint outside the log is ignored.
-    // RENAME first_dirty first_dirty_offset
-    fn first_dirty(&self) -> Offset {
+    fn first_dirty_offset(&self) -> Offset {
         let environment = &self.files.environment;
         let cleaned = environment.cleaner_offsets.get(&self.files.partition);
         let inside = cleaned.filter(|offset| (self.log_start..=self.log_end).contains(offset));
@@ -113,8 +112,10 @@ impl PartitionLog {
     /// Returns the offset below which compaction has removed records.
     pub(crate) fn cleaned_end(&self) -> Offset {
         let environment = &self.files.environment;
-        let written = environment.cleaner_offsets.get(&self.files.partition);
-        written.map_or(self.cleaned_end, |written| written.max(self.cleaned_end))
+        let checkpointed = environment.cleaner_offsets.get(&self.files.partition);
+        checkpointed.map_or(self.cleaned_end, |checkpointed| {
+            checkpointed.max(self.cleaned_end)
+        })
     }
 
     /// Makes segment replacements durable, which is required before truncating a new segment.
@@ -150,11 +151,6 @@ impl PartitionLog {
     }
 }
 
-// RENAME milliseconds to_millis
-fn milliseconds(duration: Duration) -> i64 {
+fn to_millis(duration: Duration) -> i64 {
     i64::try_from(duration.as_millis()).unwrap_or(i64::MAX)
 }
-// RENAME all found candidate
-// RENAME all young protected_from
-// RENAME all again last_clean_base
-// RENAME all written checkpointed

@@ -68,8 +68,8 @@ impl OffsetMap {
         let hash = [hash.h1, hash.h2];
         let count = self.slots.len();
         // The upper half of the product spreads hashes evenly over any number of slots.
-        let place = (u128::from(hash[0]) * count as u128) >> 64;
-        (usize::try_from(place).unwrap_or(0), hash)
+        let index = (u128::from(hash[0]) * count as u128) >> 64;
+        (usize::try_from(index).unwrap_or(0), hash)
     }
 
     /// Loads the slots for a batch's keys into the CPU cache. Doing this in a tight loop lets the
@@ -79,34 +79,36 @@ impl OffsetMap {
         if self.slots.len() < PREFETCH_SLOTS_MIN || batch.header().is_compressed() {
             return;
         }
-        let mut places = Vec::with_capacity(PREFETCH_KEYS_MAX);
+        let mut indexes = Vec::with_capacity(PREFETCH_KEYS_MAX);
         // The caller reads the same records, and reports those that are malformed.
         let _ = batch.for_each_key(INFLATED_BYTES_MAX, |record| {
-            places.extend(record.key.map(|key| self.hash(key).0));
-            match places.len() {
+            indexes.extend(record.key.map(|key| self.hash(key).0));
+            match indexes.len() {
                 PREFETCH_KEYS_MAX => ControlFlow::Break(()),
                 _ => ControlFlow::Continue(()),
             }
         });
-        let load = |at: usize| self.slots.get(at).map_or(0, |slot| slot[0]);
-        black_box(
-            places
-                .iter()
-                .fold(0, |all, at| all ^ load(*at) ^ load(at + 2)),
-        );
+        let load = |slot_index: usize| self.slots.get(slot_index).map_or(0, |slot| slot[0]);
+        black_box(indexes.iter().fold(0, |all, slot_index| {
+            all ^ load(*slot_index) ^ load(slot_index + 2)
+        }));
     }
 
     /// Returns the slot that holds `key` or would receive it, and the key's hash.
     fn find(&self, key: &[u8]) -> (usize, [u64; 2]) {
-        let (mut at, hash) = self.hash(key);
+        let (mut slot_index, hash) = self.hash(key);
         let count = self.slots.len();
-        while let Some([one, two, offset]) = self.slots.get(at) {
+        while let Some([one, two, offset]) = self.slots.get(slot_index) {
             if *offset == 0 || [*one, *two] == hash {
                 break;
             }
-            at = if at + 1 == count { 0 } else { at + 1 };
+            slot_index = if slot_index + 1 == count {
+                0
+            } else {
+                slot_index + 1
+            };
         }
-        (at, hash)
+        (slot_index, hash)
     }
 
     /// Stores the offset for `key`. Returns `false` and stores nothing if the map is full.
@@ -115,8 +117,8 @@ impl OffsetMap {
         if self.len >= self.len_max {
             return false;
         }
-        let (at, hash) = self.find(key);
-        if let Some(slot) = self.slots.get_mut(at) {
+        let (slot_index, hash) = self.find(key);
+        if let Some(slot) = self.slots.get_mut(slot_index) {
             self.len += usize::from(slot[2] == 0);
             *slot = [hash[0], hash[1], offset.next().0.unsigned_abs()];
         }
@@ -169,13 +171,13 @@ mod tests {
     fn full_map_rejects_puts_and_keeps_existing_keys() {
         for load_factor in [0.5, 1.0, 7.0] {
             let mut map = OffsetMap::new(24 * 100, load_factor, 1 << 40, [1; 16]);
-            let taken = (0..200_i64).take_while(|it| map.put(&it.to_be_bytes(), Offset(*it)));
-            let taken = i64::try_from(taken.count()).expect("small");
-            assert_eq!(taken, if load_factor < 1.0 { 50 } else { 100 });
-            assert_eq!(map.latest(), Some(Offset(taken - 1)));
+            let accepted = (0..200_i64).take_while(|it| map.put(&it.to_be_bytes(), Offset(*it)));
+            let accepted = i64::try_from(accepted.count()).expect("small");
+            assert_eq!(accepted, if load_factor < 1.0 { 50 } else { 100 });
+            assert_eq!(map.latest(), Some(Offset(accepted - 1)));
             for number in 0..200_i64 {
                 let found = map.get(&number.to_be_bytes());
-                assert_eq!(found, (number < taken).then_some(Offset(number)));
+                assert_eq!(found, (number < accepted).then_some(Offset(number)));
             }
         }
     }
@@ -187,7 +189,3 @@ mod tests {
         assert_eq!(map.len_max, 5_033_164);
     }
 }
-// RENAME all place index
-// RENAME all places indexes
-// RENAME all at slot_index
-// RENAME all taken accepted

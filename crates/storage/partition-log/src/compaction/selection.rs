@@ -45,8 +45,8 @@ pub(super) fn cleanable(
     segments: impl Iterator<Item = (Offset, u64)> + Clone,
 ) -> Option<Cleanable> {
     let end = end.max(from);
-    let holder = segments.clone().take_while(|(base, _)| *base <= end).last();
-    let below = holder.map_or(active, |(base, _)| base).min(active);
+    let end_segment = segments.clone().take_while(|(base, _)| *base <= end).last();
+    let below = end_segment.map_or(active, |(base, _)| base).min(active);
     if below <= from {
         return None;
     }
@@ -69,8 +69,7 @@ pub(super) fn cleanable(
 
 /// The sizes and offsets that limit how segments can be merged.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-// RENAME Footprint SegmentSizes
-pub(super) struct Footprint {
+pub(super) struct SegmentSizes {
     pub(super) base: Offset,
     /// Base offset of the next segment.
     pub(super) end: Offset,
@@ -81,16 +80,15 @@ pub(super) struct Footprint {
 
 /// Groups adjacent segments while their total fits into one segment. Returns index ranges into
 /// `segments`.
-// RENAME group group_segments
-pub(super) fn group(
-    segments: &[Footprint],
+pub(super) fn group_segments(
+    segments: &[SegmentSizes],
     segment_bytes: u64,
     segment_index_bytes: u64,
 ) -> Vec<Range<usize>> {
     let mut groups: Vec<Range<usize>> = Vec::new();
-    let mut so_far: Option<Footprint> = None;
-    for (place, next) in segments.iter().enumerate() {
-        let joined = so_far.map(|group| Footprint {
+    let mut current_group: Option<SegmentSizes> = None;
+    for (index, next) in segments.iter().enumerate() {
+        let joined = current_group.map(|group| SegmentSizes {
             base: group.base,
             end: next.end,
             bytes: group.bytes + next.bytes,
@@ -105,12 +103,12 @@ pub(super) fn group(
         });
         match (fits, groups.last_mut()) {
             (Some(joined), Some(group)) => {
-                group.end = place + 1;
-                so_far = Some(joined);
+                group.end = index + 1;
+                current_group = Some(joined);
             }
             _ => {
-                groups.push(place..place + 1);
-                so_far = Some(*next);
+                groups.push(index..index + 1);
+                current_group = Some(*next);
             }
         }
     }
@@ -128,26 +126,25 @@ mod tests {
         (Offset(30), 50),
     ];
 
-    // RENAME found cleanable_range
-    fn found(from: i64, end: i64) -> Option<(i64, u64, u64)> {
+    fn cleanable_range(from: i64, end: i64) -> Option<(i64, u64, u64)> {
         let found = cleanable(Offset(from), Offset(end), Offset(30), SEGMENTS.into_iter());
         found.map(|it| (it.below.0, it.clean_bytes, it.dirty_bytes))
     }
 
     #[test]
     fn cleanable_range_ends_at_last_complete_inactive_segment() {
-        assert_eq!(found(0, 30), Some((30, 0, 700)));
-        assert_eq!(found(0, 99), Some((30, 0, 700)));
-        assert_eq!(found(0, 29), Some((20, 0, 300)));
-        assert_eq!(found(10, 30), Some((30, 100, 600)));
-        assert_eq!(found(0, 9), None);
-        assert_eq!(found(20, 25), None);
-        assert_eq!(found(30, 30), None);
+        assert_eq!(cleanable_range(0, 30), Some((30, 0, 700)));
+        assert_eq!(cleanable_range(0, 99), Some((30, 0, 700)));
+        assert_eq!(cleanable_range(0, 29), Some((20, 0, 300)));
+        assert_eq!(cleanable_range(10, 30), Some((30, 100, 600)));
+        assert_eq!(cleanable_range(0, 9), None);
+        assert_eq!(cleanable_range(20, 25), None);
+        assert_eq!(cleanable_range(30, 30), None);
     }
 
     #[test]
     fn partially_cleaned_segment_counts_as_clean_and_dirty() {
-        assert_eq!(found(15, 30), Some((30, 300, 600)));
+        assert_eq!(cleanable_range(15, 30), Some((30, 300, 600)));
         let half = cleanable(Offset(20), Offset(30), Offset(30), SEGMENTS.into_iter());
         let half = half.expect("there is something");
         assert!(half.is_due(0.5) && !half.is_due(0.6));
@@ -158,9 +155,8 @@ mod tests {
         assert!(overdue.is_due(1.0));
     }
 
-    // RENAME footprint segment_sizes
-    fn footprint(base: i64, end: i64, bytes: u64) -> Footprint {
-        Footprint {
+    fn segment_sizes(base: i64, end: i64, bytes: u64) -> SegmentSizes {
+        SegmentSizes {
             base: Offset(base),
             end: Offset(end),
             bytes,
@@ -173,22 +169,22 @@ mod tests {
     fn adjacent_segments_are_grouped_within_size_limits() {
         let far = 1 << 40;
         let segments = [
-            footprint(0, 10, 400),
-            footprint(10, 20, 600),
-            footprint(20, 30, 1),
-            footprint(30, 40, 2000),
-            footprint(40, far, 10),
-            footprint(far, far + 5, 10),
+            segment_sizes(0, 10, 400),
+            segment_sizes(10, 20, 600),
+            segment_sizes(20, 30, 1),
+            segment_sizes(30, 40, 2000),
+            segment_sizes(40, far, 10),
+            segment_sizes(far, far + 5, 10),
         ];
-        assert_eq!(group(&segments, 1000, 1000), [0..2, 2..3, 3..4, 4..5, 5..6]);
         assert_eq!(
-            group(&segments, 1000, 12),
+            group_segments(&segments, 1000, 1000),
+            [0..2, 2..3, 3..4, 4..5, 5..6]
+        );
+        assert_eq!(
+            group_segments(&segments, 1000, 12),
             [0..1, 1..2, 2..3, 3..4, 4..5, 5..6]
         );
-        assert_eq!(group(&segments[..4], 9000, 24), [0..2, 2..4]);
-        assert_eq!(group(&[], 1000, 1000), []);
+        assert_eq!(group_segments(&segments[..4], 9000, 24), [0..2, 2..4]);
+        assert_eq!(group_segments(&[], 1000, 1000), []);
     }
 }
-// RENAME all place index
-// RENAME all holder end_segment
-// RENAME all so_far current_group

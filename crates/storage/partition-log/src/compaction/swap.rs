@@ -17,7 +17,7 @@ use super::copying::{CleanedSegment, SegmentReader, SourceSegment, is_caused_by_
 use super::filter::{BatchFilter, LastBatch};
 use super::offset_map::OffsetMap;
 use super::transactions::TransactionTracker;
-use super::{Cleanable, CleaningOptions, milliseconds};
+use super::{Cleanable, CleaningOptions, to_millis};
 use crate::error::LogError;
 use crate::log::PartitionLog;
 use crate::names::{CLEANED, FileKind, SWAP, file_name};
@@ -36,11 +36,11 @@ impl PartitionLog {
     pub fn begin_cleaning(
         &mut self,
         cleanable: &Cleanable,
-        terms: &CleaningOptions,
+        options: &CleaningOptions,
         now: Now,
     ) -> Result<Cleaning, LogError> {
-        if let Some(damage) = self.corrupt_ranges.first() {
-            return Err(damage.error());
+        if let Some(corrupt) = self.corrupt_ranges.first() {
+            return Err(corrupt.error());
         }
         let claim = self.cleaning.acquire().ok_or_else(|| {
             LogError::Inconsistent("another cleaning of this log is in progress".into())
@@ -48,18 +48,20 @@ impl PartitionLog {
         self.remove_unfinished()?;
         let (from, below) = (cleanable.from, cleanable.below);
         let count = self.segments.partition_point(|it| it.base < below);
-        let places = 0..count;
-        let sources: Vec<_> = places.filter_map(|place| self.source(place)).collect();
+        let indexes = 0..count;
+        let sources: Vec<_> = indexes
+            .filter_map(|index| self.source_segment(index))
+            .collect();
         let Some(first) = sources.first() else {
             return Err(LogError::Inconsistent("there is nothing to clean".into()));
         };
-        let retention = milliseconds(self.config.delete_retention_ms);
+        let retention = to_millis(self.config.delete_retention_ms);
         let clean = sources.iter().take_while(|source| source.base < from);
         let old_tombstones_since = clean.last().map_or(Timestamp(0), |last| {
             Timestamp(last.appended.0.saturating_sub(retention))
         });
         let offsets = u64::try_from(below - from).unwrap_or(0);
-        let begun = CleaningInputs {
+        let inputs = CleaningInputs {
             claim,
             files: self.files.clone(),
             config: Arc::clone(&self.config),
@@ -67,25 +69,25 @@ impl PartitionLog {
             rules: BatchFilter {
                 now: self.files.environment.retention_time(now),
                 delete_retention: self.config.delete_retention_ms,
-                keeps_tombstones: terms.keeps_tombstones,
+                keeps_tombstones: options.keeps_tombstones,
                 inflated_bytes_max: INFLATED_BYTES_MAX,
-                below,
+                cleaned_end: below,
                 epoch_boundaries: self.epoch_boundaries()?,
             },
             old_tombstones_since,
-            truncations: self.truncations,
+            truncations: self.truncation_count,
             file: self.files.open(first.base, FileKind::Log)?,
             // A transaction's marker may lie above the cleaned range.
             aborted: self.aborted_in(first.base..below)?,
             map: OffsetMap::new(
-                terms.keys_bytes_max,
-                terms.load_factor,
+                options.keys_bytes_max,
+                options.load_factor,
                 offsets,
-                terms.hash_key,
+                options.hash_key,
             ),
             sources,
         };
-        Ok(Cleaning::new(begun))
+        Ok(Cleaning::new(inputs))
     }
 
     /// Returns the offsets at which epochs start. That includes the log start offset, because a
@@ -95,17 +97,16 @@ impl PartitionLog {
         Ok(starts.filter(|start| *start > Offset::ZERO).collect())
     }
 
-    // RENAME source source_segment
-    fn source(&self, place: usize) -> Option<SourceSegment> {
-        let segment = self.segments.get(place)?;
+    fn source_segment(&self, index: usize) -> Option<SourceSegment> {
+        let segment = self.segments.get(index)?;
         Some(SourceSegment {
             base: segment.base,
-            end: self.segment_end(place),
+            end: self.segment_end(index),
             size: segment.size,
             offset_index_bytes: segment.offsets.bytes(),
             time_index_bytes: segment.times.bytes(),
             created: segment.created,
-            appended: segment.appended,
+            appended: segment.last_append_time,
             has_aborted: segment.has_aborted,
         })
     }
@@ -113,7 +114,7 @@ impl PartitionLog {
     /// Removes files left by an earlier cleaning. After a crash, a stale `.cleaned` file would make
     /// complete `.swap` files look unfinished.
     fn remove_unfinished(&self) -> Result<(), LogError> {
-        for name in self.files.names()? {
+        for name in self.files.list_file_names()? {
             if name.ends_with(CLEANED) || name.ends_with(SWAP) {
                 self.files.remove(&name)?;
             }
@@ -133,16 +134,16 @@ impl PartitionLog {
         if !self.cleaning.is_held_by(&cleaning.claim) {
             return Ok(CleaningProgress::Abandoned(DELETED));
         }
-        let mut work = cleaning.work();
-        let progress = self.advance(cleaning, &mut work, now);
+        let mut state = cleaning.lock_state();
+        let progress = self.advance(cleaning, &mut state, now);
         if matches!(progress, Ok(CleaningProgress::Continue(_))) {
             return progress;
         }
         self.cleaning.release();
-        let stage = std::mem::take(&mut work.stage);
+        let phase = std::mem::take(&mut state.phase);
         let has_failed = progress.as_ref().is_err_and(LogError::is_disk_failure);
         if self.exists && !self.files.is_closed() && !has_failed {
-            if let Phase::Copying(copying) | Phase::Copied(copying) = stage {
+            if let Phase::Copying(copying) | Phase::Copied(copying) = phase {
                 CleanedSegment::discard(&self.files, copying.output.segment.base)?;
             }
             self.drop_below_start(now)?;
@@ -153,53 +154,53 @@ impl PartitionLog {
     fn advance(
         &mut self,
         cleaning: &Cleaning,
-        work: &mut CleaningState,
+        state: &mut CleaningState,
         now: Now,
     ) -> Result<CleaningProgress, LogError> {
-        if let Some(reason) = self.changed_since(cleaning) {
+        if let Some(reason) = self.abort_reason(cleaning) {
             return Ok(CleaningProgress::Abandoned(reason));
         }
-        if let Some(error) = work.error.take() {
+        if let Some(error) = state.error.take() {
             return match is_caused_by_log_change(&error) {
                 true => Ok(CleaningProgress::Abandoned(DELETED)),
                 false => Err(error),
             };
         }
-        if let Some(damage) = self.corrupt_ranges.first() {
-            return Err(damage.error());
+        if let Some(corrupt) = self.corrupt_ranges.first() {
+            return Err(corrupt.error());
         }
-        if let Phase::Copied(copying) = &work.stage {
+        if let Phase::Copied(copying) = &state.phase {
             copying.output.verify(&self.files)?;
         }
-        match std::mem::take(&mut work.stage) {
+        match std::mem::take(&mut state.phase) {
             Phase::Mapped => self.begin_group(
                 cleaning,
-                work,
+                state,
                 0,
-                TransactionTracker::new(work.aborted.clone()),
+                TransactionTracker::new(state.aborted.clone()),
             )?,
             Phase::Copied(copying) => {
-                let place = copying.group_index;
-                let Some(transactions) = self.replace(cleaning, work, copying, now)? else {
+                let index = copying.group_index;
+                let Some(transactions) = self.replace_segments(cleaning, state, copying, now)?
+                else {
                     return Ok(CleaningProgress::Abandoned(DELETED));
                 };
-                self.begin_group(cleaning, work, place + 1, transactions)?;
+                self.begin_group(cleaning, state, index + 1, transactions)?;
             }
             Phase::Closed => {
                 self.unflushed_swap = false;
-                self.next_delete_horizon = work.totals.next_delete_horizon;
-                return Ok(CleaningProgress::Done(work.totals));
+                self.next_delete_horizon = state.totals.next_delete_horizon;
+                return Ok(CleaningProgress::Done(state.totals));
             }
-            under_way => work.stage = under_way,
+            in_progress => state.phase = in_progress,
         }
-        Ok(CleaningProgress::Continue(std::mem::take(&mut work.bytes)))
+        Ok(CleaningProgress::Continue(std::mem::take(&mut state.bytes)))
     }
 
-    // RENAME changed_since abort_reason
-    fn changed_since(&self, cleaning: &Cleaning) -> Option<&'static str> {
+    fn abort_reason(&self, cleaning: &Cleaning) -> Option<&'static str> {
         if self.files.is_closed() {
             Some(STOPPING)
-        } else if self.truncations != cleaning.truncations || !self.exists {
+        } else if self.truncation_count != cleaning.truncations || !self.exists {
             Some(TRUNCATED)
         } else if !self.config.compacted {
             Some(NOT_COMPACTED)
@@ -212,12 +213,12 @@ impl PartitionLog {
     fn begin_group(
         &mut self,
         cleaning: &Cleaning,
-        work: &mut CleaningState,
-        place: usize,
+        state: &mut CleaningState,
+        index: usize,
         transactions: TransactionTracker,
     ) -> Result<(), LogError> {
-        let Some(places) = work.groups.get(place).cloned() else {
-            work.stage = Phase::Closing;
+        let Some(indexes) = state.groups.get(index).cloned() else {
+            state.phase = Phase::Closing;
             return Ok(());
         };
         let producers = self.producers()?.iter().map(|producer| {
@@ -227,11 +228,11 @@ impl PartitionLog {
             };
             (producer.producer_id, last)
         });
-        let group = cleaning.group(&places, producers.collect());
-        let replaced = cleaning.sources.get(places.clone()).unwrap_or_default();
-        work.stage = Phase::Copying(Box::new(GroupCopy {
-            group_index: place,
-            walk: SegmentReader::over(places),
+        let group = cleaning.group_context(&indexes, producers.collect());
+        let replaced = cleaning.sources.get(indexes.clone()).unwrap_or_default();
+        state.phase = Phase::Copying(Box::new(GroupCopy {
+            group_index: index,
+            reader: SegmentReader::over(indexes),
             transactions,
             group,
             output: CleanedSegment::create(&self.files, replaced)?,
@@ -241,30 +242,29 @@ impl PartitionLog {
 
     /// Replaces the source segments with the new one. Returns `None` and changes nothing if one of
     /// them has changed or was deleted.
-    // RENAME replace replace_segments
-    fn replace(
+    fn replace_segments(
         &mut self,
         cleaning: &Cleaning,
-        work: &mut CleaningState,
+        state: &mut CleaningState,
         copying: Box<GroupCopy>,
         now: Now,
     ) -> Result<Option<TransactionTracker>, LogError> {
-        let places = work
+        let indexes = state
             .groups
             .get(copying.group_index)
             .cloned()
             .unwrap_or_default();
-        let replaced = cleaning.sources.get(places).unwrap_or_default();
+        let replaced = cleaning.sources.get(indexes).unwrap_or_default();
         let base = copying.output.segment.base;
-        let first = self.segment_at(base).map(|(place, _)| place);
+        let first = self.segment_at(base).map(|(index, _)| index);
         let is_same = |(segment, source): (&Segment, &SourceSegment)| {
             segment.base == source.base && segment.size == source.size
         };
-        let there = first.and_then(|first| self.segments.get(first..first + replaced.len()));
-        let Some(first) =
-            first.filter(|_| there.is_some_and(|there| there.iter().zip(replaced).all(is_same)))
+        let current = first.and_then(|first| self.segments.get(first..first + replaced.len()));
+        let Some(first) = first
+            .filter(|_| current.is_some_and(|current| current.iter().zip(replaced).all(is_same)))
         else {
-            work.stage = Phase::Copied(copying);
+            state.phase = Phase::Copied(copying);
             return Ok(None);
         };
         assert!(
@@ -273,21 +273,21 @@ impl PartitionLog {
             self.files.partition
         );
         // From here on, the superseded records are permanently removed.
-        self.cleaned_end = self.cleaned_end.max(work.totals.below);
+        self.cleaned_end = self.cleaned_end.max(state.totals.cleaned_end);
         self.unflushed_swap = true;
         self.swap_files(&copying.output, replaced, now)?;
-        work.replaced = replaced.iter().map(|source| source.base).collect();
+        state.replaced = replaced.iter().map(|source| source.base).collect();
         let GroupCopy {
             transactions,
             output,
             ..
         } = *copying;
-        work.totals.bytes_before += replaced.iter().map(|source| source.size).sum::<u64>();
-        work.totals.bytes_after += output.segment.size;
-        let places = first..first + replaced.len();
-        self.segments.splice(places, [output.segment]);
+        state.totals.bytes_before += replaced.iter().map(|source| source.size).sum::<u64>();
+        state.totals.bytes_after += output.segment.size;
+        let indexes = first..first + replaced.len();
+        self.segments.splice(indexes, [output.segment]);
         self.positions.clear();
-        self.replacements += 1;
+        self.replacement_count += 1;
         self.flush.directory_changed = true;
         Ok(Some(transactions))
     }
@@ -336,12 +336,3 @@ impl PartitionLog {
         Ok(())
     }
 }
-// RENAME all terms options
-// RENAME all damage corrupt
-// RENAME all place index
-// RENAME all places indexes
-// RENAME all begun inputs
-// RENAME all there current
-// RENAME all under_way in_progress
-// RENAME all work state
-// RENAME all stage phase

@@ -20,8 +20,7 @@ struct OpenAbortedTransaction {
 #[derive(Debug, Default)]
 pub(super) struct TransactionTracker {
     /// Aborted transactions that have not started yet, in descending order of first offset.
-    // RENAME ahead upcoming_aborted
-    ahead: Vec<AbortedTransaction>,
+    upcoming_aborted: Vec<AbortedTransaction>,
     aborted: BTreeMap<ProducerId, OpenAbortedTransaction>,
     committed: BTreeSet<ProducerId>,
     /// Aborted transactions that still have batches, for the new segment's transaction index.
@@ -33,26 +32,27 @@ impl TransactionTracker {
     pub(super) fn new(mut aborted: Vec<AbortedTransaction>) -> Self {
         aborted.sort_by_key(|transaction| std::cmp::Reverse(transaction.first_offset));
         Self {
-            ahead: aborted,
+            upcoming_aborted: aborted,
             ..Self::default()
         }
     }
 
-    // RENAME begin_up_to open_aborted_up_to
-    fn begin_up_to(&mut self, header: &BatchHeader) {
-        let begins = |next: &AbortedTransaction| next.first_offset <= header.last_offset();
-        while let Some(transaction) = self.ahead.pop_if(|next| begins(next)) {
-            let begun = OpenAbortedTransaction {
+    fn open_aborted_up_to(&mut self, header: &BatchHeader) {
+        let has_started = |next: &AbortedTransaction| next.first_offset <= header.last_offset();
+        while let Some(transaction) = self.upcoming_aborted.pop_if(|next| has_started(next)) {
+            let opened = OpenAbortedTransaction {
                 transaction,
                 has_batches: false,
             };
-            self.aborted.entry(transaction.producer_id).or_insert(begun);
+            self.aborted
+                .entry(transaction.producer_id)
+                .or_insert(opened);
         }
     }
 
     /// Processes a data batch, and returns whether its transaction was aborted.
     pub(super) fn on_batch(&mut self, header: &BatchHeader) -> bool {
-        self.begin_up_to(header);
+        self.open_aborted_up_to(header);
         if !header.is_transactional() {
             return false;
         }
@@ -72,7 +72,7 @@ impl TransactionTracker {
     /// has no batches left.
     pub(super) fn on_marker(&mut self, batch: &Batch) -> bool {
         let header = batch.header();
-        self.begin_up_to(header);
+        self.open_aborted_up_to(header);
         if header.record_count == 0 {
             return true;
         }
@@ -94,5 +94,3 @@ impl TransactionTracker {
         std::mem::take(&mut self.kept)
     }
 }
-// RENAME all begun opened
-// RENAME all begins has_started

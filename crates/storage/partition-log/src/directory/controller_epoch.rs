@@ -7,7 +7,7 @@ use types::ControllerEpoch;
 
 use super::{LogDirectory, read_if_present};
 use crate::error::{IoContext, LogError};
-use crate::text_files::{property, write_properties};
+use crate::text_files::{find_property, write_properties};
 
 const CONTROLLER: &str = ".highwater-controller";
 
@@ -22,7 +22,7 @@ impl LogDirectory {
         let content = read_if_present(self.disk(), &self.controller_path());
         let text = content.ok().flatten().unwrap_or_default();
         let text = String::from_utf8_lossy(&text);
-        let epoch = property(&text, "controller.epoch").and_then(|epoch| epoch.parse().ok());
+        let epoch = find_property(&text, "controller.epoch").and_then(|epoch| epoch.parse().ok());
         epoch.map_or(ControllerEpoch::NONE, ControllerEpoch)
     }
 

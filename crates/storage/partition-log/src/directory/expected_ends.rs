@@ -39,12 +39,12 @@ impl ExpectedEnds {
 
     /// Drops the checkpoint entries of logs that were renamed for deletion just before a crash.
     pub(super) fn forget_deleted(&self, listed: &[ListedDirectory], environment: &DirectoryState) {
-        let named = |kinds: &[DirectoryKind]| -> BTreeSet<&TopicPartition> {
+        let partitions_of_kind = |kinds: &[DirectoryKind]| -> BTreeSet<&TopicPartition> {
             let matching = listed.iter().filter(|it| kinds.contains(&it.kind));
             matching.map(|it| &it.partition).collect()
         };
-        let renamed = named(&[DirectoryKind::Delete, DirectoryKind::Stray]);
-        for partition in renamed.difference(&named(&[DirectoryKind::Log])) {
+        let renamed = partitions_of_kind(&[DirectoryKind::Delete, DirectoryKind::Stray]);
+        for partition in renamed.difference(&partitions_of_kind(&[DirectoryKind::Log])) {
             self.take(partition);
             environment.forget(partition);
         }
@@ -58,4 +58,3 @@ impl ExpectedEnds {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
-// RENAME all named partitions_of_kind

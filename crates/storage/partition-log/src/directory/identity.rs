@@ -7,7 +7,7 @@ use types::{BrokerId, DirectoryId, Uuid};
 
 use super::read_if_present;
 use crate::error::{IoContext, LogError};
-use crate::text_files::{property, write_properties};
+use crate::text_files::{find_property, write_properties};
 
 pub(super) const FILE: &str = "meta.properties";
 
@@ -35,7 +35,7 @@ impl Identity {
         disk: &dyn Disk,
         entropy: &dyn Entropy,
         path: &Path,
-        wanted: &ClusterIdentity,
+        expected: &ClusterIdentity,
         has_partitions: bool,
     ) -> Result<Self, LogError> {
         let Some(content) = read_if_present(disk, &path.join(FILE))? else {
@@ -47,8 +47,8 @@ impl Identity {
                 )));
             }
             let identity = Self {
-                cluster_id: wanted.cluster_id.clone(),
-                node_id: wanted.node_id,
+                cluster_id: expected.cluster_id.clone(),
+                node_id: expected.node_id,
                 directory_id: new_directory_id(entropy),
                 is_new: true,
             };
@@ -62,20 +62,20 @@ impl Identity {
                 path.join(FILE).display()
             ))
         })?;
-        check(
+        check_property(
             Key::NodeId,
             path,
             Some(&stored.node_id.0.to_string()),
-            &wanted.node_id.0.to_string(),
+            &expected.node_id.0.to_string(),
         )?;
-        if let Some(cluster) = &wanted.cluster_id {
-            check(Key::ClusterId, path, stored.cluster_id.as_deref(), cluster)?;
+        if let Some(cluster) = &expected.cluster_id {
+            check_property(Key::ClusterId, path, stored.cluster_id.as_deref(), cluster)?;
         }
         let complete = stored.directory_id.is_some()
             && stored.version == 1
-            && (stored.cluster_id.is_some() || wanted.cluster_id.is_none());
+            && (stored.cluster_id.is_some() || expected.cluster_id.is_none());
         let identity = Self {
-            cluster_id: stored.cluster_id.or_else(|| wanted.cluster_id.clone()),
+            cluster_id: stored.cluster_id.or_else(|| expected.cluster_id.clone()),
             node_id: stored.node_id,
             directory_id: stored
                 .directory_id
@@ -94,7 +94,7 @@ impl Identity {
         path: &Path,
         cluster_id: &str,
     ) -> Result<(), LogError> {
-        check(Key::ClusterId, path, self.cluster_id.as_deref(), cluster_id)?;
+        check_property(Key::ClusterId, path, self.cluster_id.as_deref(), cluster_id)?;
         if self.cluster_id.is_none() {
             self.cluster_id = Some(cluster_id.to_owned());
             self.write(disk, path)?;
@@ -134,17 +134,17 @@ struct MetaProperties {
 
 impl MetaProperties {
     fn parse(text: &str) -> Option<Self> {
-        let version = property(text, "version")?.parse().ok()?;
+        let version = find_property(text, "version")?.parse().ok()?;
         let node = match version {
-            0 => property(text, "broker.id")?,
-            1 => property(text, "node.id")?,
+            0 => find_property(text, "broker.id")?,
+            1 => find_property(text, "node.id")?,
             _ => return None,
         };
         Some(Self {
             version,
-            cluster_id: property(text, "cluster.id").map(str::to_owned),
+            cluster_id: find_property(text, "cluster.id").map(str::to_owned),
             node_id: BrokerId(node.parse().ok()?),
-            directory_id: property(text, "directory.id").and_then(|id| id.parse().ok()),
+            directory_id: find_property(text, "directory.id").and_then(|id| id.parse().ok()),
         })
     }
 }
@@ -156,20 +156,24 @@ enum Key {
     ClusterId,
 }
 
-// RENAME check check_property
-fn check(key: Key, path: &Path, stored: Option<&str>, wanted: &str) -> Result<(), LogError> {
-    let Some(stored) = stored.filter(|stored| *stored != wanted) else {
+fn check_property(
+    key: Key,
+    path: &Path,
+    stored: Option<&str>,
+    expected: &str,
+) -> Result<(), LogError> {
+    let Some(stored) = stored.filter(|stored| *stored != expected) else {
         return Ok(());
     };
     let path = path.display();
     Err(LogError::Inconsistent(match key {
         Key::NodeId => format!(
-            "{path} belongs to node.id={stored}, but node.id here is {wanted}. Set log.dirs to \
+            "{path} belongs to node.id={stored}, but node.id here is {expected}. Set log.dirs to \
              the directories of this node, or correct node.id"
         ),
         Key::ClusterId => format!(
-            "{path} belongs to cluster.id={stored}, but this node belongs to cluster.id={wanted}. \
-             Set log.dirs to directories of the same cluster"
+            "{path} belongs to cluster.id={stored}, but this node belongs to \
+             cluster.id={expected}. Set log.dirs to directories of the same cluster"
         ),
     }))
 }
@@ -183,4 +187,3 @@ fn new_directory_id(entropy: &dyn Entropy) -> DirectoryId {
         id[8] = id[8] & 0x3f | 0x80;
     })
 }
-// RENAME all wanted expected

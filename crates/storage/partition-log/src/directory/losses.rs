@@ -19,21 +19,19 @@ impl DirectoryHandle {
     }
 
     /// Returns the recorded losses, oldest first.
-    // RENAME losses read_loss_reports
-    pub fn losses(&self) -> Result<Vec<String>, LogError> {
+    pub fn read_loss_reports(&self) -> Result<Vec<String>, LogError> {
         let content = read_if_present(self.disk(), &self.losses_path())?;
         let text = String::from_utf8_lossy(content.as_deref().unwrap_or_default()).into_owned();
         Ok(text.lines().map(str::to_owned).collect())
     }
 
     /// Appends a line and flushes the file (blocking).
-    // RENAME add_loss append_loss_report
-    pub fn add_loss(&self, line: &str) -> Result<(), LogError> {
+    pub fn append_loss_report(&self, line: &str) -> Result<(), LogError> {
         debug_assert!(!line.contains('\n'), "a loss must fit on one line");
         let writer = &self.environment.loss_writer;
         let _writer = writer.lock().unwrap_or_else(PoisonError::into_inner);
         let path = self.losses_path();
-        let mut lines = self.losses()?;
+        let mut lines = self.read_loss_reports()?;
         let mut bytes: usize = lines.iter().map(|line| line.len() + 1).sum();
         if bytes + line.len() > BYTES_MAX {
             while bytes > BYTES_MAX / 2 && !lines.is_empty() {

@@ -56,19 +56,19 @@ impl NewLogs {
         let Some(content) = read_if_present(disk, &file)? else {
             return Ok(Self::default());
         };
-        let named = read(&content);
+        let listed_logs = read(&content);
         if matches!(restart, Restart::Warm { .. }) {
             let state = State {
                 file: None,
-                topic_ids: named,
+                topic_ids: listed_logs,
             };
             return Ok(Self {
                 state: Mutex::new(state),
             });
         }
         if restart == Restart::Unclean {
-            for (partition, id) in &named {
-                write_if_lost(disk, &path.join(partition.to_string()), *id)?;
+            for (partition, id) in &listed_logs {
+                restore_partition_metadata(disk, &path.join(partition.to_string()), *id)?;
             }
         }
         allow_missing(disk.remove_file(&file))
@@ -93,12 +93,14 @@ impl State {
         path: &Path,
         logs: &[(TopicPartition, TopicId)],
     ) -> io::Result<()> {
-        let is_other = |(log, id): &(TopicPartition, TopicId)| {
-            self.topic_ids.get(log).is_some_and(|known| known != id)
+        let has_different_id = |(log, id): &(TopicPartition, TopicId)| {
+            self.topic_ids
+                .get(log)
+                .is_some_and(|listed_id| listed_id != id)
         };
         // Make the rename of the previous topic's directory durable, so that it cannot reappear
         // under the new topic ID.
-        if logs.iter().any(is_other) {
+        if logs.iter().any(has_different_id) {
             disk.sync_dir(path)?;
         }
         let (file, is_new) = match &self.file {
@@ -124,7 +126,7 @@ impl State {
 /// Parses the file. The last line for a partition wins, and a truncated line is ignored.
 fn read(content: &[u8]) -> BTreeMap<TopicPartition, TopicId> {
     let text = String::from_utf8_lossy(content);
-    let whole = text
+    let complete_lines = text
         .split_inclusive('\n')
         .filter(|line| line.ends_with('\n'));
     let parse = |line: &str| {
@@ -135,15 +137,19 @@ fn read(content: &[u8]) -> BTreeMap<TopicPartition, TopicId> {
         };
         Some((partition, words.next()?.parse().ok()?))
     };
-    whole.filter_map(parse).collect()
+    complete_lines.filter_map(parse).collect()
 }
 
 /// Restores a log's `partition.metadata` if it is missing or corrupt.
-// RENAME write_if_lost restore_partition_metadata
-fn write_if_lost(disk: &dyn Disk, directory: &Path, id: TopicId) -> Result<(), LogError> {
+fn restore_partition_metadata(
+    disk: &dyn Disk,
+    directory: &Path,
+    id: TopicId,
+) -> Result<(), LogError> {
     let path = directory.join(PARTITION_METADATA);
-    let there = read_if_present(disk, &path)?;
-    let is_lost = there.is_none_or(|there| text_files::read_partition_metadata(&there).is_none());
+    let content = read_if_present(disk, &path)?;
+    let is_lost =
+        content.is_none_or(|content| text_files::read_partition_metadata(&content).is_none());
     if !is_lost || !disk.exists(directory) {
         return Ok(());
     }
@@ -171,8 +177,3 @@ mod tests {
         assert_eq!(read(b"t x y\n\n\xff 0 1\n"), BTreeMap::new());
     }
 }
-// RENAME all named listed_logs
-// RENAME all known listed_id
-// RENAME all is_other has_different_id
-// RENAME all whole complete_lines
-// RENAME all there content

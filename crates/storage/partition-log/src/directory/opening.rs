@@ -62,9 +62,9 @@ impl OpenedDirectories {
             return Ok(found);
         }
         let offline = self.offline.iter().find(|offline| offline.path == path);
-        let why = offline.map_or("it is not opened", |offline| offline.reason.as_str());
+        let reason = offline.map_or("it is not opened", |offline| offline.reason.as_str());
         Err(LogError::Inconsistent(format!(
-            "the metadata log directory {} cannot be used, and a controller needs it: {why}",
+            "the metadata log directory {} cannot be used, and a controller needs it: {reason}",
             path.display()
         )))
     }
@@ -124,4 +124,3 @@ fn remedy(error: &LogError) -> Option<&'static str> {
     };
     Some(remedy)
 }
-// RENAME all why reason

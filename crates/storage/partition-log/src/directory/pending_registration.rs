@@ -9,7 +9,7 @@ use types::BrokerEpoch;
 use super::read_if_present;
 use super::restart::Restart;
 use crate::error::{IoContext, LogError};
-use crate::text_files::{property, write_properties};
+use crate::text_files::{find_property, write_properties};
 
 const PENDING_REGISTRATION: &str = ".highwater-asked";
 
@@ -19,13 +19,13 @@ pub(super) fn write(
     disk: &dyn Disk,
     path: &Path,
     restart: Restart,
-    asked: &str,
+    registration: &str,
 ) -> Result<(), LogError> {
-    let before = restart.broker_epoch().to_string();
+    let previous_epoch = restart.broker_epoch().to_string();
     let content = write_properties(&[
         ("version", "1"),
-        ("broker.epoch", &before),
-        ("asked", asked),
+        ("broker.epoch", &previous_epoch),
+        ("asked", registration),
     ]);
     let path = path.join(PENDING_REGISTRATION);
     disk.write_atomically(&path, &content)
@@ -40,14 +40,14 @@ pub(super) fn read(
 ) -> Result<Option<String>, LogError> {
     let content = read_if_present(disk, &path.join(PENDING_REGISTRATION))?.unwrap_or_default();
     let text = String::from_utf8_lossy(&content);
-    let before = property(&text, "broker.epoch").and_then(|epoch| epoch.parse().ok());
+    let previous_epoch = find_property(&text, "broker.epoch").and_then(|epoch| epoch.parse().ok());
     // The registration is invalid if it was completed, or if data may have been lost since.
     let last = restart.broker_epoch();
-    if last <= BrokerEpoch::NONE || before != Some(last.0) {
+    if last <= BrokerEpoch::NONE || previous_epoch != Some(last.0) {
         remove(disk, path);
         return Ok(None);
     }
-    Ok(property(&text, "asked").map(str::to_owned))
+    Ok(find_property(&text, "asked").map(str::to_owned))
 }
 
 /// Removes the file. Errors are ignored, because `read` detects a stale file by its broker epoch.
@@ -57,5 +57,3 @@ pub(super) fn remove(disk: &dyn Disk, path: &Path) {
         let _ = disk.remove_file(&path);
     }
 }
-// RENAME all asked registration
-// RENAME all before previous_epoch

@@ -9,12 +9,10 @@ use types::BrokerEpoch;
 use super::read_if_present;
 use crate::error::{IoContext, LogError};
 use crate::files::allow_missing;
-use crate::text_files::{property, write_properties};
+use crate::text_files::{find_property, write_properties};
 
-// RENAME CLEAN CLEAN_SHUTDOWN_MARKER
-const CLEAN: &str = ".kafka_cleanshutdown";
-// RENAME RUNNING RUNNING_MARKER
-const RUNNING: &str = ".highwater-running";
+const CLEAN_SHUTDOWN_MARKER: &str = ".kafka_cleanshutdown";
+const RUNNING_MARKER: &str = ".highwater-running";
 
 /// The kind of restart, which determines how much recovery the logs need.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -62,12 +60,12 @@ impl Restart {
         boot: Option<&str>,
         is_new: bool,
     ) -> Result<Self, LogError> {
-        let clean = read_if_present(disk, &path.join(CLEAN))?;
-        let running = read_if_present(disk, &path.join(RUNNING))?;
+        let clean = read_if_present(disk, &path.join(CLEAN_SHUTDOWN_MARKER))?;
+        let running = read_if_present(disk, &path.join(RUNNING_MARKER))?;
         let restart = match (clean, running) {
             _ if is_new => Self::New,
             (Some(marker), _) => Self::Clean {
-                broker_epoch: clean_epoch(&marker),
+                broker_epoch: parse_clean_shutdown_marker(&marker),
             },
             (None, Some(marker)) => parse_running_marker(&String::from_utf8_lossy(&marker), boot),
             (None, None) => Self::Unclean,
@@ -77,7 +75,7 @@ impl Restart {
         // recovered does not count as a warm restart.
         let boot = boot.filter(|_| restart != Self::Unclean);
         write_running(disk, path, boot, restart.broker_epoch())?;
-        let clean = path.join(CLEAN);
+        let clean = path.join(CLEAN_SHUTDOWN_MARKER);
         allow_missing(disk.remove_file(&clean))
             .context(|| format!("removing {}", clean.display()))?;
         disk.sync_dir(path)
@@ -87,8 +85,8 @@ impl Restart {
 }
 
 fn parse_running_marker(marker: &str, boot: Option<&str>) -> Restart {
-    let same_boot = boot.is_some() && property(marker, "boot.id") == boot;
-    let epoch = property(marker, "broker.epoch").and_then(|epoch| epoch.parse().ok());
+    let same_boot = boot.is_some() && find_property(marker, "boot.id") == boot;
+    let epoch = find_property(marker, "broker.epoch").and_then(|epoch| epoch.parse().ok());
     match epoch {
         Some(epoch) if same_boot => Restart::Warm {
             broker_epoch: BrokerEpoch(epoch),
@@ -100,8 +98,7 @@ fn parse_running_marker(marker: &str, boot: Option<&str>) -> Restart {
 /// Parses the broker epoch from Kafka's clean shutdown marker, a small JSON object. Kafka writes -1
 /// in ZooKeeper mode, and an empty file before version 3.7. Highwater omits the epoch if it has
 /// none, in which case earlier data loss cannot be ruled out.
-// RENAME clean_epoch parse_clean_shutdown_marker
-fn clean_epoch(marker: &[u8]) -> BrokerEpoch {
+fn parse_clean_shutdown_marker(marker: &[u8]) -> BrokerEpoch {
     let text = String::from_utf8_lossy(marker);
     if text.trim().is_empty() {
         return BrokerEpoch::NOT_NUMBERED;
@@ -131,7 +128,7 @@ pub(super) fn write_running(
     boot: Option<&str>,
     broker_epoch: BrokerEpoch,
 ) -> Result<(), LogError> {
-    let path = path.join(RUNNING);
+    let path = path.join(RUNNING_MARKER);
     let epoch = broker_epoch.to_string();
     let marker = write_properties(&[
         ("version", "1"),
@@ -145,7 +142,7 @@ pub(super) fn write_running(
 /// Removes the running marker, so that the next start counts as unclean. Errors are ignored,
 /// because the disk has already failed.
 pub(super) fn remove_running(disk: &dyn Disk, path: &Path) {
-    let _ = disk.remove_file(&path.join(RUNNING));
+    let _ = disk.remove_file(&path.join(RUNNING_MARKER));
     let _ = disk.sync_dir(path);
 }
 
@@ -160,10 +157,10 @@ pub(super) fn write_clean(
         BrokerEpoch::NOT_NUMBERED => "{\"version\":0,\"brokerEpoch\":-1}".to_owned(),
         epoch => format!("{{\"version\":0,\"brokerEpoch\":{epoch}}}"),
     };
-    let clean = path.join(CLEAN);
+    let clean = path.join(CLEAN_SHUTDOWN_MARKER);
     disk.write_atomically(&clean, marker.as_bytes())
         .context(|| format!("writing {}", clean.display()))?;
-    let running = path.join(RUNNING);
+    let running = path.join(RUNNING_MARKER);
     allow_missing(disk.remove_file(&running)).context(|| format!("removing {}", running.display()))
 }
 
@@ -174,15 +171,18 @@ mod tests {
     #[test]
     fn broker_epoch_is_parsed_from_clean_shutdown_marker() {
         assert_eq!(
-            clean_epoch(b"{\"version\":0,\"brokerEpoch\":13}"),
+            parse_clean_shutdown_marker(b"{\"version\":0,\"brokerEpoch\":13}"),
             BrokerEpoch(13)
         );
         assert_eq!(
-            clean_epoch(b"{ \"brokerEpoch\" : -1, \"version\": 0}"),
+            parse_clean_shutdown_marker(b"{ \"brokerEpoch\" : -1, \"version\": 0}"),
             BrokerEpoch::NOT_NUMBERED
         );
-        assert_eq!(clean_epoch(b""), BrokerEpoch::NOT_NUMBERED);
-        assert_eq!(clean_epoch(b"{\"version\":0}"), BrokerEpoch::NONE);
+        assert_eq!(parse_clean_shutdown_marker(b""), BrokerEpoch::NOT_NUMBERED);
+        assert_eq!(
+            parse_clean_shutdown_marker(b"{\"version\":0}"),
+            BrokerEpoch::NONE
+        );
     }
 
     #[test]

@@ -13,7 +13,7 @@ use types::{PartitionIndex, Timestamp, TopicId, TopicPartition};
 use super::{ListedDirectory, read_if_present};
 use crate::error::{IoContext, LogError};
 use crate::names::{DirectoryKind, PARTITION_METADATA};
-use crate::text_files::{self, property, write_properties};
+use crate::text_files::{self, find_property, write_properties};
 
 /// Name of the file in a stray directory that stores when the directory became stray, and whether a
 /// metadata record has deleted its topic or replica.
@@ -74,9 +74,9 @@ impl Strays {
         wall: Timestamp,
     ) -> Result<(), LogError> {
         for stray in self.lock().iter_mut() {
-            let is_named = stray.topic_id == Some(topic_id)
+            let is_match = stray.topic_id == Some(topic_id)
                 && partition.is_none_or(|partition| partition == stray.partition);
-            if is_named && !stray.removed {
+            if is_match && !stray.removed {
                 stray.removed = true;
                 stray.since.get_or_insert(wall);
                 stray.write(disk)?;
@@ -122,31 +122,29 @@ impl Strays {
 impl Stray {
     fn write(&self, disk: &dyn Disk) -> Result<(), LogError> {
         let since = self.since.map_or(0, |since| since.0).to_string();
-        let note = write_properties(&[
+        let state_file = write_properties(&[
             ("version", "1"),
             ("set.aside.ms", &since),
             ("removed", if self.removed { "true" } else { "false" }),
         ]);
         let path = self.path.join(STATE_FILE);
-        disk.write_atomically(&path, &note)
+        disk.write_atomically(&path, &state_file)
             .context(|| format!("writing {}", path.display()))
     }
 }
 
 fn read(disk: &dyn Disk, path: PathBuf, partition: &TopicPartition) -> Result<Stray, LogError> {
     let metadata = read_if_present(disk, &path.join(PARTITION_METADATA))?;
-    let note = read_if_present(disk, &path.join(STATE_FILE))?.unwrap_or_default();
-    let note = String::from_utf8_lossy(&note);
-    let since = property(&note, "set.aside.ms").and_then(|text| text.parse().ok());
+    let state_file = read_if_present(disk, &path.join(STATE_FILE))?.unwrap_or_default();
+    let state_file = String::from_utf8_lossy(&state_file);
+    let since = find_property(&state_file, "set.aside.ms").and_then(|text| text.parse().ok());
     Ok(Stray {
         partition: partition.partition,
         topic_id: metadata
             .as_deref()
             .and_then(text_files::read_partition_metadata),
         since: since.map(Timestamp),
-        removed: property(&note, "removed") == Some("true"),
+        removed: find_property(&state_file, "removed") == Some("true"),
         path,
     })
 }
-// RENAME all is_named is_match
-// RENAME all note state_file

@@ -70,33 +70,31 @@ enum Kind {
 impl Kind {
     const ALL: [Self; 3] = [Self::HighWatermarks, Self::RecoveryPoints, Self::LogStarts];
 
-    // RENAME local known offsets
-    fn offset(self, known: &LogOffsets) -> Option<Offset> {
+    fn offset(self, offsets: &LogOffsets) -> Option<Offset> {
         match self {
-            Self::HighWatermarks => known.high_watermark,
-            Self::RecoveryPoints => known.recovery_point,
-            Self::LogStarts => known.recovery_point.and(known.log_start),
+            Self::HighWatermarks => offsets.high_watermark,
+            Self::RecoveryPoints => offsets.recovery_point,
+            Self::LogStarts => offsets.recovery_point.and(offsets.log_start),
         }
     }
 }
 
 impl Checkpoints {
     /// Starts from the content of the three files.
-    // RENAME local known logs
     pub(crate) fn new(
         recovery_points: Vec<(TopicPartition, Offset)>,
         log_starts: Vec<(TopicPartition, Offset)>,
         high_watermarks: Vec<(TopicPartition, Offset)>,
     ) -> Self {
-        let mut known = BTreeMap::<_, LogOffsets>::new();
+        let mut logs = BTreeMap::<_, LogOffsets>::new();
         for (partition, offset) in &recovery_points {
-            known.entry(partition.clone()).or_default().recovery_point = Some(*offset);
+            logs.entry(partition.clone()).or_default().recovery_point = Some(*offset);
         }
         for (partition, offset) in &log_starts {
-            known.entry(partition.clone()).or_default().log_start = Some(*offset);
+            logs.entry(partition.clone()).or_default().log_start = Some(*offset);
         }
         Self {
-            logs: Mutex::new(known),
+            logs: Mutex::new(logs),
             recovery_points: CheckpointFile::new(RECOVERY_POINTS, recovery_points),
             log_starts: CheckpointFile::new(LOG_STARTS, log_starts),
             high_watermarks: CheckpointFile::new(HIGH_WATERMARKS, high_watermarks),
@@ -142,14 +140,12 @@ impl Checkpoints {
 
 impl DirectoryState {
     /// Returns the published offsets of a log, which initially come from the checkpoint files.
-    // RENAME local known logs
     pub(crate) fn log_offsets(&self, partition: &TopicPartition) -> LogOffsets {
-        let known = lock(&self.checkpoints.logs);
-        known.get(partition).copied().unwrap_or_default()
+        let logs = lock(&self.checkpoints.logs);
+        logs.get(partition).copied().unwrap_or_default()
     }
 
     /// Publishes the offsets of a log for the next checkpoint.
-    // RENAME local known logs
     pub(crate) fn publish_log_state(
         &self,
         partition: &TopicPartition,
@@ -157,10 +153,10 @@ impl DirectoryState {
         log_start: Option<Offset>,
         state: LogState,
     ) {
-        let mut known = lock(&self.checkpoints.logs);
-        let entry = match known.get_mut(partition) {
+        let mut logs = lock(&self.checkpoints.logs);
+        let entry = match logs.get_mut(partition) {
             Some(entry) => entry,
-            None => known.entry(partition.clone()).or_default(),
+            None => logs.entry(partition.clone()).or_default(),
         };
         entry.recovery_point = Some(recovery_point);
         entry.log_start = log_start;
@@ -168,10 +164,9 @@ impl DirectoryState {
     }
 
     /// Records the high watermark of a log for the next checkpoint.
-    // RENAME local known offsets
     pub(crate) fn record_high_watermark(&self, partition: &TopicPartition, offset: Offset) {
         self.checkpoints
-            .change(partition, |known| known.high_watermark = Some(offset));
+            .change(partition, |offsets| offsets.high_watermark = Some(offset));
     }
 
     /// Returns the high watermark in the checkpoint file.
@@ -181,22 +176,20 @@ impl DirectoryState {
 
     /// Durably lowers the recovery point before a log is truncated to `offset`. Otherwise a crash
     /// after the truncation would look like the loss of flushed records.
-    // RENAME local known offsets
     pub(crate) fn lower_recovery_point(
         &self,
         partition: &TopicPartition,
         offset: Offset,
     ) -> Result<(), LogError> {
-        self.checkpoints.change(partition, |known| {
-            known.recovery_point = known.recovery_point.min(Some(offset));
+        self.checkpoints.change(partition, |offsets| {
+            offsets.recovery_point = offsets.recovery_point.min(Some(offset));
         });
-        self.write_unless(Kind::RecoveryPoints, partition, |it| it <= Some(offset))
+        self.write_unless_guaranteed(Kind::RecoveryPoints, partition, |it| it <= Some(offset))
     }
 
     /// Durably sets the log start offset before a log is emptied. If the checkpoint were lower, the
     /// log could end at that lower offset after a crash. If it were higher, a restart would hide
     /// newly appended records.
-    // RENAME local known offsets
     pub(crate) fn set_log_start(
         &self,
         partition: &TopicPartition,
@@ -204,24 +197,23 @@ impl DirectoryState {
     ) -> Result<(), LogError> {
         let start = Some(offset).filter(|start| *start > Offset::ZERO);
         let checkpoints = &self.checkpoints;
-        if !checkpoints.change(partition, |known| known.log_start = start) {
+        if !checkpoints.change(partition, |offsets| offsets.log_start = start) {
             return Ok(());
         }
-        self.write_unless(Kind::LogStarts, partition, |it| it == start)
+        self.write_unless_guaranteed(Kind::LogStarts, partition, |it| it == start)
     }
 
     /// Durably lowers the high watermark before a log is truncated to `offset`. Otherwise the
     /// records that replace the truncated ones would count as committed after a crash.
-    // RENAME local known offsets
     pub(crate) fn lower_high_watermark(
         &self,
         partition: &TopicPartition,
         offset: Offset,
     ) -> Result<(), LogError> {
-        let lower = |mark: Option<Offset>| mark.min(Some(offset));
+        let lower = |high_watermark: Option<Offset>| high_watermark.min(Some(offset));
         let checkpoints = &self.checkpoints;
-        checkpoints.change(partition, |known| {
-            known.high_watermark = lower(known.high_watermark);
+        checkpoints.change(partition, |offsets| {
+            offsets.high_watermark = lower(offsets.high_watermark);
         });
         checkpoints.high_watermarks.update(self, partition, lower)
     }
@@ -236,32 +228,31 @@ impl DirectoryState {
         if self.log_offsets(partition).recovery_point.is_none() {
             return Ok(());
         }
-        self.write_unless(Kind::RecoveryPoints, partition, |it| it >= Some(offset))
+        self.write_unless_guaranteed(Kind::RecoveryPoints, partition, |it| it >= Some(offset))
     }
 
     /// Lowers all high watermarks to the recovery points after a machine crash. The records above
     /// the recovery point may be lost, and other replicas may have truncated them.
     pub(crate) fn cap_high_watermarks_at_recovery_points(&self) -> Result<(), LogError> {
-        let marks = &self.checkpoints.high_watermarks;
+        let high_watermarks = &self.checkpoints.high_watermarks;
         let flushed = |partition: &_| {
             self.log_offsets(partition)
                 .recovery_point
                 .unwrap_or(Offset::ZERO)
         };
-        if marks.lower_in_memory(flushed) {
-            marks.replace(self, |lowered| Some(lowered.clone()))?;
+        if high_watermarks.lower_in_memory(flushed) {
+            high_watermarks.replace(self, |lowered| Some(lowered.clone()))?;
         }
         Ok(())
     }
 
     /// Forgets a deleted log. Its entries may stay in the files, because
     /// [`Self::forget_checkpoints`] runs before a log of the same name is created.
-    // RENAME local known offsets
     pub(crate) fn forget(&self, partition: &TopicPartition) {
         let checkpoints = &self.checkpoints;
-        checkpoints.change(partition, |known| {
-            (known.recovery_point, known.high_watermark) = (None, None);
-            known.state = LogState::Closed;
+        checkpoints.change(partition, |offsets| {
+            (offsets.recovery_point, offsets.high_watermark) = (None, None);
+            offsets.state = LogState::Closed;
         });
         let is_absent = |file: &CheckpointFile| file.guarantees(partition, |it| it.is_none());
         if is_absent(&checkpoints.recovery_points) && is_absent(&checkpoints.log_starts) {
@@ -271,17 +262,20 @@ impl DirectoryState {
 
     /// Durably removes a partition from all checkpoints, so that a new log of that name does not
     /// inherit its entries.
-    // RENAME local known offsets
     pub(crate) fn forget_checkpoints(&self, partition: &TopicPartition) -> Result<(), LogError> {
         let checkpoints = &self.checkpoints;
-        checkpoints.change(partition, |known| {
-            (known.recovery_point, known.log_start, known.high_watermark) = (None, None, None);
+        checkpoints.change(partition, |offsets| {
+            (
+                offsets.recovery_point,
+                offsets.log_start,
+                offsets.high_watermark,
+            ) = (None, None, None);
         });
-        self.write_unless(Kind::RecoveryPoints, partition, |it| it.is_none())?;
-        self.write_unless(Kind::LogStarts, partition, |it| it.is_none())?;
+        self.write_unless_guaranteed(Kind::RecoveryPoints, partition, |it| it.is_none())?;
+        self.write_unless_guaranteed(Kind::LogStarts, partition, |it| it.is_none())?;
         lock(&checkpoints.logs).remove(partition);
-        let marks = &checkpoints.high_watermarks;
-        marks.update(self, partition, |_| None)?;
+        let high_watermarks = &checkpoints.high_watermarks;
+        high_watermarks.update(self, partition, |_| None)?;
         self.forget_cleaned(partition)
     }
 
@@ -335,8 +329,7 @@ impl DirectoryState {
     }
 
     /// Writes a file unless its entry for `partition` is certain to satisfy `condition`.
-    // RENAME write_unless write_unless_guaranteed
-    fn write_unless(
+    fn write_unless_guaranteed(
         &self,
         kind: Kind,
         partition: &TopicPartition,
@@ -349,13 +342,12 @@ impl DirectoryState {
     }
 
     /// Returns whether any log other than the metadata log is still open.
-    // RENAME local known logs
     pub(crate) fn any_open(&self) -> bool {
-        let apart = lock(&self.metadata_partition).clone();
-        let known = lock(&self.checkpoints.logs);
-        let mut others = known
+        let metadata_partition = lock(&self.metadata_partition).clone();
+        let logs = lock(&self.checkpoints.logs);
+        let mut others = logs
             .iter()
-            .filter(|(partition, _)| apart.as_ref() != Some(partition));
+            .filter(|(partition, _)| metadata_partition.as_ref() != Some(partition));
         others.any(|(_, entry)| entry.state == LogState::Open)
     }
 
@@ -363,6 +355,3 @@ impl DirectoryState {
         self.log_offsets(partition).state != LogState::Unopened
     }
 }
-// RENAME all marks high_watermarks
-// RENAME all apart metadata_partition
-// RENAME all mark high_watermark

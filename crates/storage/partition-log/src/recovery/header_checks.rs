@@ -23,14 +23,14 @@ impl PartitionLog {
         batch: Batch,
         scan: &BatchScan,
         warm: bool,
-        rebuilt: &RecoveryState,
+        state: &RecoveryState,
     ) -> Result<Result<Batch, InvalidBytes>, LogError> {
         let header = batch.header();
         let reason = if self.leaves_unconfirmed_gap(index, header, scan)? {
             "the base offset of a batch contradicts the one after it"
         } else if self.overlaps_intact_segment(index + 1, header, warm) {
             "the offsets of a batch overlap with the next segment"
-        } else if self.has_corrupt_epoch(index, header, scan, warm, rebuilt)? {
+        } else if self.has_corrupt_epoch(index, header, scan, warm, state)? {
             "the leader epoch of a batch is higher than those after it"
         } else {
             return Ok(Ok(batch));
@@ -53,7 +53,7 @@ impl PartitionLog {
         if header.base_offset <= self.log_end {
             return Ok(false);
         }
-        let is_confirmed = match scan.peek(self.base_of(index), self.log_end)? {
+        let is_confirmed = match scan.peek(self.segment_base(index), self.log_end)? {
             Some(next) => next.base_offset >= header.next_offset(),
             None => self.may_have_gaps() || header.base_offset == self.recovery_point,
         };
@@ -79,18 +79,18 @@ impl PartitionLog {
         header: &BatchHeader,
         scan: &BatchScan,
         warm: bool,
-        rebuilt: &RecoveryState,
+        state: &RecoveryState,
     ) -> Result<bool, LogError> {
         let epoch = header.leader_epoch;
-        let previous = rebuilt.epochs.latest();
+        let previous = state.epochs.latest();
         let previous = previous.map_or(LeaderEpoch::NONE, |entry| entry.epoch);
-        let written = rebuilt.checkpointed_epochs.entries();
-        if epoch <= previous || written.iter().any(|entry| entry.epoch == epoch) {
+        let checkpointed = state.checkpointed_epochs.entries();
+        if epoch <= previous || checkpointed.iter().any(|entry| entry.epoch == epoch) {
             return Ok(false);
         }
         // The leader epoch checkpoint is flushed together with the batches.
         let contradicts_file = header.base_offset < self.recovery_point
-            && written.last().is_some_and(|entry| entry.epoch < epoch);
+            && checkpointed.last().is_some_and(|entry| entry.epoch < epoch);
         // After a machine crash, truncated batches of an older epoch can reappear above the
         // recovery point.
         if !warm && header.next_offset() >= self.recovery_point {
@@ -112,7 +112,7 @@ impl PartitionLog {
     ) -> Result<Vec<LeaderEpoch>, LogError> {
         let (mut scan, mut epochs) = (scan.fork(), Vec::new());
         while epochs.len() < CONFIRMING_BATCHES {
-            match scan.next(self.base_of(index), header.next_offset())? {
+            match scan.next(self.segment_base(index), header.next_offset())? {
                 Some(Ok(batch)) if !batch.is_old_format() => {
                     epochs.push(batch.header().leader_epoch);
                 }
@@ -130,5 +130,3 @@ impl PartitionLog {
         Ok(epochs)
     }
 }
-// RENAME all rebuilt state
-// RENAME all written checkpointed

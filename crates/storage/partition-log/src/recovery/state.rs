@@ -21,24 +21,22 @@ pub(super) struct RecoveryState {
 impl RecoveryState {
     /// Replaces the epochs in a range with the checkpointed ones, because the batches they were
     /// read from turned out to be at the wrong position.
-    pub(super) fn reset_epochs_within(&mut self, damaged: &Range<Offset>, behind: LeaderEpoch) {
-        self.epochs.truncate_from_end(damaged.start);
-        self.restore_epochs_within(damaged, behind);
+    pub(super) fn reset_epochs_within(&mut self, range: &Range<Offset>, next_epoch: LeaderEpoch) {
+        self.epochs.truncate_from_end(range.start);
+        self.restore_epochs_within(range, next_epoch);
     }
 
     /// Adds the checkpointed epochs that start within `range` and do not exceed `next_epoch`, the
     /// epoch of the batch after the range.
-    pub(super) fn restore_epochs_within(&mut self, damaged: &Range<Offset>, behind: LeaderEpoch) {
+    pub(super) fn restore_epochs_within(&mut self, range: &Range<Offset>, next_epoch: LeaderEpoch) {
         for entry in self.checkpointed_epochs.entries() {
             let latest = self.epochs.latest().map(|latest| latest.epoch);
-            if damaged.contains(&entry.start_offset)
+            if range.contains(&entry.start_offset)
                 && latest.is_none_or(|latest| latest < entry.epoch)
-                && entry.epoch <= behind
+                && entry.epoch <= next_epoch
             {
                 self.epochs.assign(entry.epoch, entry.start_offset);
             }
         }
     }
 }
-// RENAME all damaged range
-// RENAME all behind next_epoch

@@ -28,16 +28,16 @@ impl PartitionLog {
         repaired: &Range<Offset>,
     ) -> Result<(), LogError> {
         let live = self.first_live_segment();
-        let Some(first) = self.segment_of(repaired.start).filter(|it| *it >= live) else {
+        let Some(first) = self
+            .segment_index_for(repaired.start)
+            .filter(|it| *it >= live)
+        else {
             return Ok(());
         };
-        let starts = self
-            .corrupt_ranges
-            .iter()
-            .map(|damage| damage.offsets.start);
-        let next_damage = starts.filter(|start| *start >= repaired.end).min();
-        let stop = next_damage.unwrap_or(Offset::MAX);
-        let changed = self.base_of(first)..repaired.end;
+        let starts = self.corrupt_ranges.iter().map(|range| range.offsets.start);
+        let next_corrupt = starts.filter(|start| *start >= repaired.end).min();
+        let stop = next_corrupt.unwrap_or(Offset::MAX);
+        let changed = self.segment_base(first)..repaired.end;
         let mut producers = self.producers_before_repair(first)?;
         let mut snapshots = Vec::new();
         for index in first..self.segments.len() {
@@ -50,7 +50,7 @@ impl PartitionLog {
                 break;
             }
             let stored = self.read_snapshot(end)?;
-            if stored.is_some_and(|stored| agrees(&stored, &producers, &changed)) {
+            if stored.is_some_and(|stored| is_snapshot_current(&stored, &producers, &changed)) {
                 return self.replace_snapshots(repaired.start..end, &snapshots);
             }
             snapshots.push(Snapshot {
@@ -68,7 +68,7 @@ impl PartitionLog {
 
     fn producers_before_repair(&mut self, index: usize) -> Result<Producers, LogError> {
         let (live, mut producers) = (self.first_live_segment(), Producers::new());
-        if !self.is_cleaned_to(self.base_of(index).next()) {
+        if !self.is_cleaned_to(self.segment_base(index).next()) {
             return self.producers_at_segment(index, live, producers);
         }
         // A snapshot may list an open transaction whose marker compaction has removed since.
@@ -103,7 +103,7 @@ impl PartitionLog {
         stale: Range<Offset>,
         snapshots: &[Snapshot],
     ) -> Result<(), LogError> {
-        self.found_snapshots = None;
+        self.startup_snapshots = None;
         for offset in self.snapshots()? {
             if offset > stale.start && offset < stale.end {
                 self.files.remove(&file_name(offset, FileKind::Snapshot))?;
@@ -125,8 +125,7 @@ impl PartitionLog {
 
 /// Returns whether a stored snapshot already reflects the batches in `changed`. The snapshot may
 /// lack producers that have expired, and may contain idle producers whose batches were deleted.
-// RENAME agrees is_snapshot_current
-fn agrees(stored: &Producers, replayed: &Producers, changed: &Range<Offset>) -> bool {
+fn is_snapshot_current(stored: &Producers, replayed: &Producers, changed: &Range<Offset>) -> bool {
     let state = |it: ProducerView| {
         let epochs = (it.producer_epoch, it.coordinator_epoch);
         (epochs, it.last_sequence, it.transaction_first_offset)
@@ -139,5 +138,3 @@ fn agrees(stored: &Producers, replayed: &Producers, changed: &Range<Offset>) -> 
     let mut others = stored.iter();
     has_replayed && others.all(|it| is_idle(&it) || replayed.get(it.producer_id).is_some())
 }
-// RENAME all damage range
-// RENAME all next_damage next_corrupt

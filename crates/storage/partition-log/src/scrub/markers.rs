@@ -35,15 +35,15 @@ impl Markers {
         if !header.has_producer() || !header.is_transactional() {
             return;
         }
-        let seen = self.open.entry(header.producer_id).or_default();
+        let span = self.open.entry(header.producer_id).or_default();
         if !header.is_control() {
-            seen.first_record.get_or_insert(header.base_offset);
+            span.first_record.get_or_insert(header.base_offset);
         } else if let Some(marker) = parse_marker(batch) {
             let offset = header.last_offset();
             if !marker.committed {
-                self.aborted.insert(offset, (header.producer_id, *seen));
+                self.aborted.insert(offset, (header.producer_id, *span));
             }
-            *seen = TransactionSpan {
+            *span = TransactionSpan {
                 previous_marker: Some(offset),
                 first_record: None,
             };
@@ -52,20 +52,20 @@ impl Markers {
 
     /// Returns whether the index is consistent with the slice, which covers `offsets`.
     fn matches(&self, offsets: &Range<Offset>, entries: &[AbortedTransaction]) -> bool {
-        let mut inside = entries.iter();
-        let are_entries_valid = inside.all(|entry| {
+        let mut remaining = entries.iter();
+        let are_entries_valid = remaining.all(|entry| {
             let marker = self.aborted.get(&entry.last_offset);
             !offsets.contains(&entry.last_offset)
-                || marker.is_some_and(|(producer_id, seen)| {
+                || marker.is_some_and(|(producer_id, span)| {
                     *producer_id == entry.producer_id
-                        && seen.previous_marker < Some(entry.first_offset)
-                        && seen.first_record.is_none_or(|it| entry.first_offset <= it)
+                        && span.previous_marker < Some(entry.first_offset)
+                        && span.first_record.is_none_or(|it| entry.first_offset <= it)
                 })
         });
         // A transaction that wrote nothing to this partition has a marker but no entry.
-        let is_complete = self.aborted.iter().all(|(offset, (_, seen))| {
+        let is_complete = self.aborted.iter().all(|(offset, (_, span))| {
             let entry = entries.binary_search_by_key(offset, |entry| entry.last_offset);
-            entry.is_ok() || seen.first_record.is_none()
+            entry.is_ok() || span.first_record.is_none()
         });
         are_entries_valid && is_complete
     }
@@ -93,5 +93,3 @@ impl PartitionLog {
         self.rebuild_indexes(&[index])
     }
 }
-// RENAME all seen span
-// RENAME all inside remaining

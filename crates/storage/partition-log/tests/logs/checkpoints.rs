@@ -25,8 +25,7 @@ fn run(checkpoint: &Checkpoint) {
     checkpoint.run().unwrap();
 }
 
-// RENAME entry checkpointed_offset
-fn entry(fixture: &Fixture, file: &str) -> Option<i64> {
+fn checkpointed_offset(fixture: &Fixture, file: &str) -> Option<i64> {
     let content = fixture.disk.content(&Path::new(ROOT).join(file));
     let text = String::from_utf8(content).unwrap();
     let offset = text.lines().find_map(|it| it.strip_prefix("orders 0 "));
@@ -37,22 +36,22 @@ fn entry(fixture: &Fixture, file: &str) -> Option<i64> {
 fn appends_rolls_and_flushes_do_not_wait_for_checkpoint() {
     let (mut fixture, _) = with_pending_checkpoint();
     let (gate, directory) = (fixture.disk.gate.clone(), fixture.directory.take().unwrap());
-    gate.during(
+    gate.while_flush_blocked(
         || directory.write_checkpoints().unwrap(),
         |_| {
             fill_with_pairs(&mut fixture, 30);
             fixture.flush();
         },
     );
-    assert_eq!(entry(&fixture, RECOVERY_POINTS), Some(20));
-    gate.during(
+    assert_eq!(checkpointed_offset(&fixture, RECOVERY_POINTS), Some(20));
+    gate.while_flush_blocked(
         || directory.write_high_watermarks().unwrap(),
         |_| {
             fixture.log().record_high_watermark(Offset(80));
             assert_eq!(directory.checkpointed_high_watermark(&partition()), None);
         },
     );
-    assert_eq!(entry(&fixture, HIGH_WATERMARKS), Some(20));
+    assert_eq!(checkpointed_offset(&fixture, HIGH_WATERMARKS), Some(20));
 }
 
 #[test]
@@ -62,8 +61,8 @@ fn delayed_checkpoint_does_not_undo_truncation() {
     fixture.log().truncate_to(Offset(6), now).unwrap();
     fill_with_pairs(&mut fixture, 10);
     run(&checkpoint);
-    assert_eq!(entry(&fixture, HIGH_WATERMARKS), Some(6));
-    assert_eq!(entry(&fixture, RECOVERY_POINTS), Some(6));
+    assert_eq!(checkpointed_offset(&fixture, HIGH_WATERMARKS), Some(6));
+    assert_eq!(checkpointed_offset(&fixture, RECOVERY_POINTS), Some(6));
 }
 
 #[test]
@@ -75,13 +74,13 @@ fn truncation_overwrites_checkpoint_in_flight() {
             HIGH_WATERMARKS => directory.write_high_watermarks().unwrap(),
             _ => directory.write_checkpoints().unwrap(),
         };
-        gate.during(write, |release| {
+        gate.while_flush_blocked(write, |release| {
             let now = fixture.now;
             release();
             fixture.log().truncate_to(Offset(6), now).unwrap();
-            assert_eq!(entry(&fixture, file), Some(6));
+            assert_eq!(checkpointed_offset(&fixture, file), Some(6));
         });
-        assert_eq!(entry(&fixture, file), Some(6));
+        assert_eq!(checkpointed_offset(&fixture, file), Some(6));
     }
 }
 
@@ -92,8 +91,8 @@ fn delayed_checkpoint_omits_deleted_log() {
     fixture.log().delete(now).unwrap();
     fill_with_pairs(&mut fixture, 1);
     run(&checkpoint);
-    assert_eq!(entry(&fixture, HIGH_WATERMARKS), None);
-    assert_eq!(entry(&fixture, RECOVERY_POINTS), Some(0));
+    assert_eq!(checkpointed_offset(&fixture, HIGH_WATERMARKS), None);
+    assert_eq!(checkpointed_offset(&fixture, RECOVERY_POINTS), Some(0));
 }
 
 #[test]

@@ -116,7 +116,7 @@ impl CompactionFixture {
     }
 
     fn append_batch(&mut self, builder: &BatchBuilder) {
-        let batch = Batch::first(&builder.clone().build()).unwrap();
+        let batch = Batch::parse_first(&builder.clone().build()).unwrap();
         let (now, epoch) = (self.now, LeaderEpoch(self.epoch));
         let appended = self
             .log()
@@ -136,14 +136,14 @@ impl CompactionFixture {
     fn clean(
         &mut self,
         stable_end: i64,
-        terms: &CleaningOptions,
+        options: &CleaningOptions,
     ) -> Result<Option<CleaningStats>, LogError> {
         let now = self.now;
         let log = self.log();
         let Some(cleanable) = log.cleanable(Offset(stable_end), now)? else {
             return Ok(None);
         };
-        let cleaning = log.begin_cleaning(&cleanable, terms, now)?;
+        let cleaning = log.begin_cleaning(&cleanable, options, now)?;
         cleaning.set_step_bytes(300);
         for _ in 0..10_000 {
             let ran = cleaning.run();
@@ -203,8 +203,7 @@ impl CompactionFixture {
     }
 
     /// Returns the base offsets of all segments.
-    // RENAME bases segment_bases
-    fn bases(&self) -> BTreeSet<i64> {
+    fn segment_bases(&self) -> BTreeSet<i64> {
         let names = match self.log.as_ref().is_some_and(PartitionLog::exists) {
             true => self.names(),
             false => Vec::new(),
@@ -298,13 +297,13 @@ fn compaction_retains_latest_record_per_key() {
                 end
             };
             let keys = 24 * (3 + rng.next_below(40));
-            let terms = CleaningOptions {
+            let options = CleaningOptions {
                 keys_bytes_max: if rng.one_in(2) { keys } else { 1 << 20 },
                 ..OPTIONS
             };
-            let segments = fixture.bases();
-            if let Some(cleaned) = fixture.clean(stable_end, &terms).unwrap() {
-                let below = cleaned.below.0;
+            let segments = fixture.segment_bases();
+            if let Some(cleaned) = fixture.clean(stable_end, &options).unwrap() {
+                let below = cleaned.cleaned_end.0;
                 assert!(below <= stable_end, "seed {seed}");
                 let copied = segments.range(below..).next().copied().unwrap_or(i64::MAX);
                 model.clean(below, copied, fixture.now.wall.0, DAY);
@@ -323,13 +322,11 @@ fn compaction_retains_latest_record_per_key() {
 }
 
 /// Returns a flushed log with 40 versions of each of 10 keys.
-// RENAME filled filled_log
-fn filled() -> CompactionFixture {
-    filled_with(200)
+fn filled_log() -> CompactionFixture {
+    log_with_batches(200)
 }
 
-// RENAME filled_with log_with_batches
-fn filled_with(batches: u16) -> CompactionFixture {
+fn log_with_batches(batches: u16) -> CompactionFixture {
     let mut fixture = CompactionFixture::new(config());
     for number in 0..batches {
         let text = format!("{number}-{}", "x".repeat(40));
@@ -340,15 +337,13 @@ fn filled_with(batches: u16) -> CompactionFixture {
     fixture
 }
 
-// RENAME newest latest_values
-fn newest(records: &Records) -> BTreeMap<Option<u8>, Option<String>> {
+fn latest_values(records: &Records) -> BTreeMap<Option<u8>, Option<String>> {
     records.values().cloned().collect()
 }
 
 #[test]
-// RENAME local there recovered
 fn crash_at_any_point_of_cleaning_loses_no_records() {
-    let mut intact = filled_with(60);
+    let mut intact = log_with_batches(60);
     let before = intact.records();
     intact.clean(i64::MAX, &OPTIONS).unwrap().unwrap();
     let clean = intact.records();
@@ -356,7 +351,7 @@ fn crash_at_any_point_of_cleaning_loses_no_records() {
     let mut crashes = 0;
     for changes in 0.. {
         for seed in [0, 1] {
-            let mut fixture = filled_with(60);
+            let mut fixture = log_with_batches(60);
             fixture.disk.die_after(changes);
             let outcome = fixture.clean(i64::MAX, &OPTIONS);
             fixture.disk.die_after(u64::MAX);
@@ -380,10 +375,13 @@ fn crash_at_any_point_of_cleaning_loses_no_records() {
                 "after {changes} changes: {:?}",
                 fixture.names()
             );
-            let there = fixture.records();
-            assert!(newest(&there) == newest(&before), "after {changes} changes");
+            let recovered = fixture.records();
             assert!(
-                there
+                latest_values(&recovered) == latest_values(&before),
+                "after {changes} changes"
+            );
+            assert!(
+                recovered
                     .iter()
                     .all(|(offset, it)| before.get(offset) == Some(it))
             );
@@ -397,7 +395,7 @@ fn crash_at_any_point_of_cleaning_loses_no_records() {
 
 #[test]
 fn compacted_log_survives_loss_of_checkpoints() {
-    let mut fixture = filled();
+    let mut fixture = filled_log();
     fixture.clean(i64::MAX, &OPTIONS).unwrap().unwrap();
     let clean = fixture.records();
     fixture.log = None;
@@ -416,7 +414,7 @@ fn compacted_log_survives_loss_of_checkpoints() {
 
 #[test]
 fn replaced_segments_are_removed_during_cleaning() {
-    let mut fixture = filled();
+    let mut fixture = filled_log();
     let cleaned = fixture.clean(i64::MAX, &OPTIONS).unwrap().unwrap();
     assert!(cleaned.bytes_after < cleaned.bytes_before);
     let mut deleted = fixture.names();
@@ -425,16 +423,15 @@ fn replaced_segments_are_removed_during_cleaning() {
 }
 
 #[test]
-// RENAME local there remaining
 fn full_disk_aborts_cleaning_without_data_loss() {
     for space in [0, 100, 500, 1500] {
-        let mut fixture = filled();
+        let mut fixture = filled_log();
         let before = fixture.records();
         fixture.disk.disk.limit_space(Some(space));
         let error = fixture.clean(i64::MAX, &OPTIONS).unwrap_err();
         assert!(matches!(error, LogError::DiskFull { .. }), "{error}");
-        let there = fixture.records();
-        assert!(newest(&there) == newest(&before));
+        let remaining = fixture.records();
+        assert!(latest_values(&remaining) == latest_values(&before));
         fixture.disk.disk.limit_space(None);
         fixture.clean(i64::MAX, &OPTIONS).unwrap().unwrap();
         assert!(fixture.records().len() < 40 && !fixture.has_leftovers());
@@ -464,9 +461,9 @@ fn concurrent_log_change_is_not_overwritten_by_cleaning() {
             fixture.log().delete(now).unwrap();
         },
     ];
-    for (place, change) in changes.into_iter().enumerate() {
+    for (index, change) in changes.into_iter().enumerate() {
         for steps in [0, 1, 30, 60] {
-            let mut fixture = filled();
+            let mut fixture = filled_log();
             let now = fixture.now;
             let log = fixture.log();
             let cleanable = log.cleanable(Offset::MAX, now).unwrap().unwrap();
@@ -479,7 +476,7 @@ fn concurrent_log_change_is_not_overwritten_by_cleaning() {
             }
             change(&mut fixture);
             let (end, exists) = (fixture.log().log_end_offset(), fixture.log().exists());
-            let there = if exists {
+            let records_before = if exists {
                 fixture.records()
             } else {
                 Records::new()
@@ -494,14 +491,14 @@ fn concurrent_log_change_is_not_overwritten_by_cleaning() {
             assert_eq!(fixture.log().log_end_offset(), end);
             // Advancing the log start offset need not abort the cleaning.
             let is_done = matches!(progress, CleaningProgress::Done(_));
-            assert!(place == 1 || !is_done, "change {place} after {steps} steps");
+            assert!(index == 1 || !is_done, "change {index} after {steps} steps");
             if exists {
-                let left = fixture.records();
+                let remaining = fixture.records();
                 let is_same = match is_done {
-                    true => newest(&left) == newest(&there),
-                    false => left == there,
+                    true => latest_values(&remaining) == latest_values(&records_before),
+                    false => remaining == records_before,
                 };
-                assert!(is_same, "change {place} after {steps} steps");
+                assert!(is_same, "change {index} after {steps} steps");
                 assert!(!fixture.has_leftovers());
             }
         }
@@ -511,7 +508,7 @@ fn concurrent_log_change_is_not_overwritten_by_cleaning() {
 #[test]
 fn toggling_cleanup_policy_during_cleaning_keeps_latest_values() {
     for steps in [0, 1, 20, 40, 60] {
-        let mut fixture = filled();
+        let mut fixture = filled_log();
         let (now, end) = (fixture.now, fixture.log().log_end_offset());
         let cleanable = fixture.log().cleanable(Offset::MAX, now).unwrap().unwrap();
         let cleaning = fixture
@@ -523,14 +520,14 @@ fn toggling_cleanup_policy_during_cleaning_keeps_latest_values() {
             cleaning.run().unwrap();
             fixture.log().continue_cleaning(&cleaning, now).unwrap();
         }
-        let deletes = LogConfig {
+        let delete_policy = LogConfig {
             compacted: false,
             retention_bytes: Some(5000),
             ..config()
         };
-        fixture.log().set_config(Arc::new(deletes));
+        fixture.log().set_config(Arc::new(delete_policy));
         fixture.log().enforce_retention(end, now).unwrap();
-        let there = fixture.records();
+        let records_before = fixture.records();
         fixture.log().set_config(Arc::new(config()));
         for _ in 0..1000 {
             cleaning.run().unwrap();
@@ -540,9 +537,12 @@ fn toggling_cleanup_policy_during_cleaning_keeps_latest_values() {
             }
         }
         fixture.clean(i64::MAX, &OPTIONS).unwrap();
-        let left = fixture.records();
-        assert!(newest(&left) == newest(&there), "after {steps} steps");
-        assert!(left.len() < 40 && !fixture.has_leftovers());
+        let remaining = fixture.records();
+        assert!(
+            latest_values(&remaining) == latest_values(&records_before),
+            "after {steps} steps"
+        );
+        assert!(remaining.len() < 40 && !fixture.has_leftovers());
     }
 }
 
@@ -557,18 +557,18 @@ fn key_larger_than_all_buffers_is_compacted() {
     }
     fixture.append(&[(Some(1), Some("another key".into()))]);
     fixture.flush();
-    let terms = CleaningOptions {
+    let options = CleaningOptions {
         keys_bytes_max: 24 * 3,
         ..OPTIONS
     };
-    fixture.clean(i64::MAX, &terms).unwrap().unwrap();
+    fixture.clean(i64::MAX, &options).unwrap().unwrap();
     let offsets: Vec<i64> = fixture.records().into_keys().collect();
     assert_eq!(offsets, [2, 3]);
 }
 
 #[test]
 fn truncation_below_cleaned_offset_empties_log() {
-    let mut fixture = filled();
+    let mut fixture = filled_log();
     fixture.clean(i64::MAX, &OPTIONS).unwrap().unwrap();
     fixture.restart_clean();
     let now = fixture.now;
@@ -581,7 +581,7 @@ fn truncation_below_cleaned_offset_empties_log() {
 
 #[test]
 fn corrupt_log_is_not_cleaned() {
-    let mut fixture = filled();
+    let mut fixture = filled_log();
     let path = log_path().join("00000000000000000000.log");
     let mut content = fixture.disk.disk.content(&path);
     content[100] ^= 1;
@@ -594,32 +594,25 @@ fn corrupt_log_is_not_cleaned() {
 
 #[test]
 fn cleanable_range_respects_lag_settings_and_last_stable_offset() {
-    let mut fixture = filled();
+    let mut fixture = filled_log();
     let now = fixture.now;
     assert!(fixture.log().cleanable(Offset(3), now).unwrap().is_none());
-    let young = LogConfig {
+    let with_min_lag = LogConfig {
         min_compaction_lag_ms: Duration::from_secs(3600),
         ..config()
     };
-    fixture.log().set_config(Arc::new(young));
+    fixture.log().set_config(Arc::new(with_min_lag));
     assert!(fixture.log().cleanable(Offset::MAX, now).unwrap().is_none());
     fixture.advance_time(Duration::from_secs(3601));
     let now = fixture.now;
-    let found = fixture.log().cleanable(Offset::MAX, now).unwrap().unwrap();
-    assert!(!found.is_overdue && found.is_due(0.99) && !found.is_due(1.0));
+    let cleanable = fixture.log().cleanable(Offset::MAX, now).unwrap().unwrap();
+    assert!(!cleanable.is_overdue && cleanable.is_due(0.99) && !cleanable.is_due(1.0));
     let old = LogConfig {
         max_compaction_lag_ms: Some(Duration::from_secs(3600)),
         ..config()
     };
     fixture.log().set_config(Arc::new(old));
-    let found = fixture.log().cleanable(Offset::MAX, now).unwrap().unwrap();
-    assert!(found.is_overdue && found.is_due(1.0));
-    assert_eq!(Some(&found.below.0), fixture.bases().last());
+    let cleanable = fixture.log().cleanable(Offset::MAX, now).unwrap().unwrap();
+    assert!(cleanable.is_overdue && cleanable.is_due(1.0));
+    assert_eq!(Some(&cleanable.below.0), fixture.segment_bases().last());
 }
-// RENAME all terms options
-// RENAME all there records_before
-// RENAME all place index
-// RENAME all left remaining
-// RENAME all found cleanable
-// RENAME all young with_min_lag
-// RENAME all deletes delete_policy

@@ -12,8 +12,7 @@ const EPOCHS: [i32; 30] = [
 ];
 const END_OF_EPOCH_FIELD: usize = 16;
 
-// RENAME build log_with_epochs
-fn build() -> Fixture {
+fn log_with_epochs() -> Fixture {
     let mut fixture = Fixture::new(small_config());
     for epoch in EPOCHS {
         fixture.append(epoch, &[&"x".repeat(62), "second"]);
@@ -34,7 +33,10 @@ fn overwrite_epoch(fixture: &Fixture, batch: usize, epoch: i32) {
         .unwrap();
     let path = segment_path(base, "log");
     let mut content = fixture.disk.content(&path);
-    let size = Batch::first(&content.clone().into()).unwrap().bytes().len();
+    let size = Batch::parse_first(&content.clone().into())
+        .unwrap()
+        .bytes()
+        .len();
     let end = usize::try_from((offset - base) / 2).unwrap() * size + END_OF_EPOCH_FIELD;
     assert_eq!(content[end - 4..end], EPOCHS[batch].to_be_bytes());
     content[end - 4..end].copy_from_slice(&epoch.to_be_bytes());
@@ -47,9 +49,9 @@ fn latest_epoch(fixture: &mut Fixture) -> LeaderEpoch {
 
 #[test]
 fn epoch_higher_than_following_batches_is_corrupt() {
-    let mut intact = build();
+    let mut intact = log_with_epochs();
     for (batch, epoch) in EPOCHS.into_iter().enumerate().take(EPOCHS.len() - 1) {
-        let mut fixture = build();
+        let mut fixture = log_with_epochs();
         fixture.crash_process();
         overwrite_epoch(&fixture, batch, epoch | 256);
         fixture.open();
@@ -68,7 +70,7 @@ fn epoch_higher_than_following_batches_is_corrupt() {
 #[test]
 fn epoch_of_last_flushed_batch_is_checked_against_checkpoint() {
     let last = EPOCHS.len() - 1;
-    let mut fixture = build();
+    let mut fixture = log_with_epochs();
     fixture.flush();
     fixture.directory().write_checkpoints().unwrap();
     fixture.crash_machine(&mut Rng::new(1));
@@ -81,7 +83,7 @@ fn epoch_of_last_flushed_batch_is_checked_against_checkpoint() {
 
 #[test]
 fn lowered_epoch_does_not_mark_preceding_batch_corrupt() {
-    let mut fixture = build();
+    let mut fixture = log_with_epochs();
     fixture.crash_process();
     overwrite_epoch(&fixture, 21, 4);
     fixture.open();

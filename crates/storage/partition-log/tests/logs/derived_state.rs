@@ -7,13 +7,13 @@ use partition_log::{LeaderBatch, LogError};
 use records::{Batch, BatchBuilder, EndTransactionMarker};
 use types::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, Timestamp};
 
-use crate::support::scrubbing::{batches_of, repair_all, scrub, segment_bases};
+use crate::support::scrubbing::{read_batches, repair_all, scrub, segment_bases};
 use crate::support::{Fixture, log_path, segment_path, small_config};
 
 const END: i64 = 120;
 
 fn append(fixture: &mut Fixture, batch: &bytes::Bytes) {
-    let (batch, now) = (Batch::first(batch).unwrap(), fixture.now);
+    let (batch, now) = (Batch::parse_first(batch).unwrap(), fixture.now);
     let batches = [LeaderBatch::trusted(&batch)];
     let log = fixture.log();
     log.append_as_leader(&batches, LeaderEpoch(0), now).unwrap();
@@ -46,8 +46,7 @@ fn transactional_log() -> Fixture {
     fixture
 }
 
-// RENAME aborted aborted_transactions
-fn aborted(fixture: &mut Fixture) -> Vec<(i64, i64, i64)> {
+fn aborted_transactions(fixture: &mut Fixture) -> Vec<(i64, i64, i64)> {
     let found = fixture.log().aborted_in(Offset(0)..Offset(END)).unwrap();
     let found = found.iter();
     found
@@ -73,7 +72,7 @@ fn corrupt_batch(fixture: &Fixture, intact: &mut Fixture, offset: i64) {
         .into_iter()
         .rfind(|it| *it <= offset)
         .unwrap();
-    let batches = batches_of(intact, Offset(base), Offset(offset + 1));
+    let batches = read_batches(intact, Offset(base), Offset(offset + 1));
     let end: usize = batches.iter().map(|batch| batch.bytes().len()).sum();
     let path = segment_path(base, "log");
     let mut content = fixture.disk.content(&path);
@@ -90,7 +89,7 @@ fn lost_transaction_indexes_are_rebuilt_at_startup() {
     for is_lost in losses {
         for is_clean in [true, false] {
             let mut fixture = transactional_log();
-            let expected = aborted(&mut fixture);
+            let expected = aborted_transactions(&mut fixture);
             fixture.directory().write_checkpoints().unwrap();
             match is_clean {
                 true => fixture.close_clean(),
@@ -98,9 +97,9 @@ fn lost_transaction_indexes_are_rebuilt_at_startup() {
             }
             remove_files(&fixture, is_lost);
             fixture.open();
-            assert_eq!(aborted(&mut fixture), expected);
+            assert_eq!(aborted_transactions(&mut fixture), expected);
             fixture.restart_clean();
-            assert_eq!(aborted(&mut fixture), expected);
+            assert_eq!(aborted_transactions(&mut fixture), expected);
         }
     }
 }
@@ -115,19 +114,19 @@ fn malformed_transaction_index_is_rebuilt() {
     ];
     for fault in faults {
         let mut fixture = transactional_log();
-        let expected = aborted(&mut fixture);
+        let expected = aborted_transactions(&mut fixture);
         let path = segment_path(segment_bases(&fixture)[1], "txnindex");
         let mut content = fixture.disk.content(&path);
         fault(&mut content);
         fixture.disk.set_content(&path, content);
-        assert_eq!(aborted(&mut fixture), expected);
+        assert_eq!(aborted_transactions(&mut fixture), expected);
     }
 }
 
 #[test]
 fn truncation_does_not_preserve_malformed_transaction_index() {
     let mut fixture = transactional_log();
-    let mut expected = aborted(&mut fixture);
+    let mut expected = aborted_transactions(&mut fixture);
     let path = segment_path(0, "txnindex");
     let mut content = fixture.disk.content(&path);
     content[0] = 9;
@@ -135,7 +134,7 @@ fn truncation_does_not_preserve_malformed_transaction_index() {
     let now = fixture.now;
     fixture.log().truncate_to(Offset(12), now).unwrap();
     expected.retain(|(_, _, marker)| *marker < 12);
-    assert_eq!(aborted(&mut fixture), expected);
+    assert_eq!(aborted_transactions(&mut fixture), expected);
 }
 
 #[test]
@@ -150,7 +149,7 @@ fn scrub_rebuilds_transaction_index_that_contradicts_markers() {
     ];
     for fault in faults {
         let mut fixture = transactional_log();
-        let expected = aborted(&mut fixture);
+        let expected = aborted_transactions(&mut fixture);
         fixture.close_clean();
         let path = segment_path(0, "txnindex");
         let mut content = fixture.disk.content(&path);
@@ -158,14 +157,14 @@ fn scrub_rebuilds_transaction_index_that_contradicts_markers() {
         fixture.disk.set_content(&path, content);
         fixture.open();
         assert!(scrub(&mut fixture, 1 << 20).0.is_empty());
-        assert_eq!(aborted(&mut fixture), expected);
+        assert_eq!(aborted_transactions(&mut fixture), expected);
     }
 }
 
 #[test]
 fn repair_restores_transactions_and_producers() {
     let mut intact = transactional_log();
-    let expected = (aborted(&mut intact), producers(&mut intact));
+    let expected = (aborted_transactions(&mut intact), producers(&mut intact));
     for offset in (0..END).step_by(7) {
         // Recovery derives the state without the corrupt batches; scrubbing finds them afterwards.
         for (is_recovered, count) in [(true, 1), (true, 3), (false, 3)] {
@@ -187,7 +186,7 @@ fn repair_restores_transactions_and_producers() {
             producers(&mut fixture);
             repair_all(&mut fixture, &mut intact, 1);
             for _ in 0..2 {
-                let found = (aborted(&mut fixture), producers(&mut fixture));
+                let found = (aborted_transactions(&mut fixture), producers(&mut fixture));
                 assert_eq!(found, expected, "{case}");
                 fixture.restart_clean();
             }
@@ -215,7 +214,11 @@ fn repaired_commit_and_abort_markers_take_effect() {
     for offset in [6, 7, 18, 19] {
         let mut fixture = recovered_without_marker(&mut intact, offset);
         repair_all(&mut fixture, &mut intact, 1);
-        assert_eq!(aborted(&mut fixture), aborted(&mut intact), "{offset}");
+        assert_eq!(
+            aborted_transactions(&mut fixture),
+            aborted_transactions(&mut intact),
+            "{offset}"
+        );
         // Truncation loads the snapshot of the second segment.
         let (base, now) = (Offset(segment_bases(&fixture)[1]), fixture.now);
         let mut truncated = transactional_log();

@@ -144,7 +144,7 @@ fn write(log: &mut PartitionLog, epoch: i32, prefix: &str, batches: i32) {
             let time = Timestamp(now().wall.0 + i64::from(number));
             builder.append(time, Some(b"key"), Some(value.as_bytes()), &[]);
         }
-        append(log, epoch, &Batch::first(&builder.build()).unwrap());
+        append(log, epoch, &Batch::parse_first(&builder.build()).unwrap());
     }
 }
 
@@ -194,13 +194,13 @@ fn kafka_dump_log_tool_reads_all_files() {
             .producer(ProducerId(5), ProducerEpoch(0), -1)
             .transactional();
         builder.append(now().wall, None, Some(b"maybe"), &[]);
-        append(&mut log, 2, &Batch::first(&builder.build()).unwrap());
+        append(&mut log, 2, &Batch::parse_first(&builder.build()).unwrap());
         let marker = records::EndTransactionMarker {
             committed: !aborted,
             coordinator_epoch: 1,
         };
         let marker = marker.to_batch(Offset(0), now().wall, ProducerId(5), ProducerEpoch(0));
-        append(&mut log, 2, &Batch::first(&marker).unwrap());
+        append(&mut log, 2, &Batch::parse_first(&marker).unwrap());
     }
     log.close_clean().unwrap();
     assert!(directory.close_clean(BrokerEpoch(3)).unwrap());

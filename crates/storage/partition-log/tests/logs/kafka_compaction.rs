@@ -89,7 +89,7 @@ struct Writer<'a> {
 
 impl Writer<'_> {
     fn append(&mut self, bytes: &Bytes, epoch: i32) {
-        let batch = Batch::first(bytes).unwrap();
+        let batch = Batch::parse_first(bytes).unwrap();
         let (batches, now) = ([LeaderBatch::trusted(&batch)], self.now);
         self.log
             .append_as_leader(&batches, LeaderEpoch(epoch), now)
@@ -156,18 +156,18 @@ fn close(directory: LogDirectory, mut log: PartitionLog) {
 }
 
 fn clean(log: &mut PartitionLog, keys_bytes_max: u64, now: Now) -> (i64, i64) {
-    let terms = CleaningOptions {
+    let options = CleaningOptions {
         keys_bytes_max,
         load_factor: 0.9,
         hash_key: [5; 16],
         keeps_tombstones: false,
     };
     let cleanable = log.cleanable(Offset::MAX, now).unwrap().unwrap();
-    let cleaning = log.begin_cleaning(&cleanable, &terms, now).unwrap();
+    let cleaning = log.begin_cleaning(&cleanable, &options, now).unwrap();
     loop {
         cleaning.run().unwrap();
         if let CleaningProgress::Done(cleaned) = log.continue_cleaning(&cleaning, now).unwrap() {
-            return (cleaned.from.0, cleaned.below.0);
+            return (cleaned.from.0, cleaned.cleaned_end.0);
         }
     }
 }
@@ -262,29 +262,28 @@ fn compaction_retains_same_records_as_kafka() {
                 1 << 20
             };
             // Every second round, the clock advances far enough for earlier tombstones to expire.
-            let then = Now {
+            let cleaning_time = Now {
                 instant: now.instant + Duration::from_secs(1),
                 wall: Timestamp(now.wall.0 + i64::from(round / 2) * (RETENTION_MS + 10_000)),
             };
-            let (directory, mut log) = open(&ours, &config, then);
-            let (from, below) = clean(&mut log, keys, then);
-            log.take_removal(then.instant + Duration::from_secs(1))
+            let (directory, mut log) = open(&ours, &config, cleaning_time);
+            let (from, below) = clean(&mut log, keys, cleaning_time);
+            log.take_removal(cleaning_time.instant + Duration::from_secs(1))
                 .run()
                 .unwrap();
             close(directory, log);
             let bytes = config.segment_bytes;
-            let clean = kafka.clean(&copied, from, keys, then.wall.0, bytes);
+            let clean = kafka.clean(&copied, from, keys, cleaning_time.wall.0, bytes);
             assert_eq!(clean, below, "seed {seed}, round {round}");
-            let (left, expected) = (records(&path), records(&copied));
-            let differs = left.iter().zip(&expected).find(|(one, other)| one != other);
-            assert_eq!(differs, None, "seed {seed}, round {round}");
-            assert_eq!(left.len(), expected.len(), "seed {seed}, round {round}");
+            let (actual, expected) = (records(&path), records(&copied));
+            let first_difference = actual
+                .iter()
+                .zip(&expected)
+                .find(|(one, other)| one != other);
+            assert_eq!(first_difference, None, "seed {seed}, round {round}");
+            assert_eq!(actual.len(), expected.len(), "seed {seed}, round {round}");
         }
         std::fs::remove_dir_all(&ours).unwrap();
         std::fs::remove_dir_all(&theirs).unwrap();
     }
 }
-// RENAME all terms options
-// RENAME all then cleaning_time
-// RENAME all left actual
-// RENAME all differs first_difference

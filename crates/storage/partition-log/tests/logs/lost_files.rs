@@ -45,27 +45,25 @@ fn lost_indexes_are_rebuilt() {
 type IndexFault = fn(&[u8]) -> Vec<u8>;
 
 #[test]
-// RENAME local left corrupted
-// RENAME local retained outcome
 fn corrupt_time_index_affects_neither_retention_nor_lookups() {
     const ENTRY: usize = 12;
     let zeroes = |intact: &[u8]| vec![0; intact.len()];
     let nothing = |_: &[u8]| Vec::<u8>::new();
     let beginning = |intact: &[u8]| intact[..ENTRY].to_vec();
     let end = |intact: &[u8]| {
-        let mut left = intact.to_vec();
+        let mut corrupted = intact.to_vec();
         let last = intact.len() - ENTRY;
-        for entry in left[..last].chunks_exact_mut(ENTRY) {
+        for entry in corrupted[..last].chunks_exact_mut(ENTRY) {
             entry[..8].fill(0);
         }
-        left
+        corrupted
     };
     let config = LogConfig {
         retention_ms: Some(Duration::from_secs(100)),
         ..small_config()
     };
     let all: [IndexFault; 4] = [zeroes, nothing, beginning, end];
-    for (kind, left) in all.into_iter().enumerate() {
+    for (kind, corrupted) in all.into_iter().enumerate() {
         for retention_comes_first in [false, true] {
             let mut fixture = Fixture::new(config.clone());
             let begin = fixture.now.wall.0;
@@ -79,21 +77,21 @@ fn corrupt_time_index_affects_neither_retention_nor_lookups() {
             let intact = fixture.disk.content(&index);
             assert!(intact.len() > 2 * ENTRY);
             fixture.crash_machine(&mut Rng::new(1));
-            fixture.disk.set_content(&index, left(&intact));
+            fixture.disk.set_content(&index, corrupted(&intact));
             fixture.open();
             let (now, end) = (fixture.now, fixture.log().log_end_offset());
             if retention_comes_first {
-                let retained = fixture.log().enforce_retention(end, now).unwrap();
-                assert_eq!(retained.dropped_segments, 0, "{kind}");
+                let outcome = fixture.log().enforce_retention(end, now).unwrap();
+                assert_eq!(outcome.dropped_segments, 0, "{kind}");
             }
             for number in 0..20 {
                 let at = Timestamp(begin + number * 10_000);
-                let found = fixture.log().offset_for_timestamp(at).unwrap();
-                let found = found.map(|found| found.offset);
-                assert_eq!(found, Some(Offset(2 * number)), "{kind}");
+                let actual = fixture.log().offset_for_timestamp(at).unwrap();
+                let actual = actual.map(|actual| actual.offset);
+                assert_eq!(actual, Some(Offset(2 * number)), "{kind}");
             }
             let latest = fixture.log().offset_of_max_timestamp().unwrap();
-            assert_eq!(latest.map(|found| found.offset), Some(Offset(38)));
+            assert_eq!(latest.map(|actual| actual.offset), Some(Offset(38)));
         }
     }
 }
@@ -105,10 +103,10 @@ fn lost_or_corrupt_epoch_checkpoint_is_rebuilt() {
     fixture.append(3, &["third"]);
     fixture.append(7, &["seventh"]);
     let epochs = fixture.log().epochs().unwrap().clone();
-    for damage in [None, Some(b"0\n9\n0 0\n".to_vec())] {
+    for corrupt_content in [None, Some(b"0\n9\n0 0\n".to_vec())] {
         fixture.close_clean();
         let path = log_path().join("leader-epoch-checkpoint");
-        match damage {
+        match corrupt_content {
             None => environment::Disk::remove_file(&fixture.disk, &path).unwrap(),
             Some(content) => fixture.disk.set_content(&path, content),
         }
@@ -133,12 +131,12 @@ fn truncated_epoch_checkpoint_is_rebuilt() {
             .disk
             .set_content(&epochs_file, intact[..length].to_vec());
         fixture.open();
-        let known = fixture.log().epochs().unwrap().entries().to_vec();
-        let known: Vec<_> = known
+        let epoch_starts = fixture.log().epochs().unwrap().entries().to_vec();
+        let epoch_starts: Vec<_> = epoch_starts
             .iter()
             .map(|it| (it.epoch.0, it.start_offset.0))
             .collect();
-        assert_eq!(known, [(1, 0), (2, 44)], "{length} bytes are left");
+        assert_eq!(epoch_starts, [(1, 0), (2, 44)], "{length} bytes are left");
         fixture.close_clean();
     }
 }
@@ -264,9 +262,9 @@ fn cleanly_closed_log_loads_producers_despite_corruption() {
     fixture.disk.set_content(&path, content);
     fixture.open();
     fixture.log().producers().unwrap();
-    let found = fixture.log().corrupt_ranges();
-    assert_eq!(found.len(), 1, "{found:?}");
-    assert_eq!(found[0].start, Offset(0));
+    let actual = fixture.log().corrupt_ranges();
+    assert_eq!(actual.len(), 1, "{actual:?}");
+    assert_eq!(actual[0].start, Offset(0));
     assert_eq!(fixture.log().log_end_offset(), Offset(8));
 }
 
@@ -295,6 +293,3 @@ fn epochs_are_rebuilt_from_batches_around_corruption() {
     assert_eq!(epochs, [(1, 1), (2, 4)]);
     assert_eq!(fixture.log().corrupt_ranges()[0].start, Offset(0));
 }
-// RENAME all damage corrupt_content
-// RENAME all known epoch_starts
-// RENAME all found actual

@@ -19,10 +19,10 @@ fn read(fixture: &mut Fixture, from: i64) -> Result<Offset, LogError> {
 
 #[test]
 fn lost_middle_segments_are_reported_and_repaired() {
-    let mut intact = filled(40);
+    let mut intact = flushed_log(40);
     let bases = segment_bases(&intact);
     for (count, is_emptied) in [(1, false), (2, false), (1, true)] {
-        let mut fixture = filled(40);
+        let mut fixture = flushed_log(40);
         fixture.close_clean();
         for &base in &bases[1..=count] {
             let path = segment_path(base, "log");
@@ -47,7 +47,7 @@ fn lost_middle_segments_are_reported_and_repaired() {
 
 #[test]
 fn lost_first_segment_is_reported() {
-    let mut fixture = filled(40);
+    let mut fixture = flushed_log(40);
     let second = Offset(segment_bases(&fixture)[1]);
     fixture.close_clean();
     fixture.disk.remove_file(&segment_path(0, "log")).unwrap();
@@ -57,7 +57,7 @@ fn lost_first_segment_is_reported() {
 
 #[test]
 fn interrupted_segment_deletion_is_not_reported_as_loss() {
-    let mut fixture = filled(40);
+    let mut fixture = flushed_log(40);
     fixture.crash_process();
     let (from, to) = (segment_path(0, "log"), segment_path(0, "log.deleted"));
     fixture.disk.rename(&from, &to).unwrap();
@@ -67,7 +67,7 @@ fn interrupted_segment_deletion_is_not_reported_as_loss() {
 
 #[test]
 fn lost_directory_is_reported_once() {
-    let mut fixture = filled(40);
+    let mut fixture = flushed_log(40);
     fixture.close_clean();
     fixture.disk.remove_dir_all(&log_path()).unwrap();
     fixture.open();
@@ -80,7 +80,7 @@ fn lost_directory_is_reported_once() {
 
 #[test]
 fn recreated_log_ignores_checkpoints_of_deleted_log() {
-    let mut fixture = filled(40);
+    let mut fixture = flushed_log(40);
     fixture.directory().write_checkpoints().unwrap();
     let now = fixture.now.instant;
     fixture.log().delete(now).unwrap();
@@ -94,7 +94,7 @@ fn recreated_log_ignores_checkpoints_of_deleted_log() {
 
 #[test]
 fn truncating_into_lost_segment_ends_log_at_previous_segment() {
-    let mut fixture = filled(40);
+    let mut fixture = flushed_log(40);
     let gap = segment_bases(&fixture)[1];
     fixture.close_clean();
     for suffix in ["log", "index", "timeindex"] {
@@ -113,7 +113,7 @@ fn truncating_into_lost_segment_ends_log_at_previous_segment() {
 
 #[test]
 fn log_assigned_after_startup_ignores_old_checkpoints() {
-    let mut fixture = filled(40);
+    let mut fixture = flushed_log(40);
     fixture.close_clean();
     fixture.disk.remove_dir_all(&log_path()).unwrap();
     let directory = fixture.open_directory();

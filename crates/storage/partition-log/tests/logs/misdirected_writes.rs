@@ -8,33 +8,33 @@ use crate::support::*;
 
 /// Returns the start position of each batch, followed by the end of the last one.
 fn batch_positions(content: &[u8]) -> Vec<usize> {
-    let mut places = vec![0];
-    while let Some(&last) = places.last()
+    let mut positions = vec![0];
+    while let Some(&last) = positions.last()
         && last < content.len()
     {
         let len = content[last + 8..last + 12].try_into().unwrap();
-        places.push(last + 12 + usize::try_from(u32::from_be_bytes(len)).unwrap());
+        positions.push(last + 12 + usize::try_from(u32::from_be_bytes(len)).unwrap());
     }
-    places
+    positions
 }
 
 #[test]
 fn scrub_detects_misplaced_batch() {
     // Overwrite one batch with a valid batch from the same log.
-    let mut fixture = filled(40);
+    let mut fixture = flushed_log(40);
     let path = segment_path(segment_bases(&fixture)[1], "log");
     let mut content = fixture.disk.content(&path);
     let batch = content[..145].to_vec();
     content[290..435].copy_from_slice(&batch);
     fixture.disk.set_content(&path, content);
-    let (found, _) = scrub(&mut fixture, 1 << 20);
-    assert_eq!(found.len(), 1);
-    assert_eq!(found[0].end - found[0].start, 2);
+    let (corrupt_ranges, _) = scrub(&mut fixture, 1 << 20);
+    assert_eq!(corrupt_ranges.len(), 1);
+    assert_eq!(corrupt_ranges[0].end - corrupt_ranges[0].start, 2);
 }
 
 #[test]
 fn misdirected_write_of_several_batches_is_repaired() {
-    let mut intact = filled(40);
+    let mut intact = flushed_log(40);
     let values = intact.values();
     let path = segment_path(0, "log");
     let content = intact.disk.content(&path);
@@ -45,11 +45,11 @@ fn misdirected_write_of_several_batches_is_repaired() {
             if from.abs_diff(to) < len {
                 continue;
             }
-            let mut damaged = content.clone();
-            damaged[from..from + len].fill(0);
-            damaged[to..to + len].copy_from_slice(&content[from..from + len]);
-            let mut fixture = filled(40);
-            fixture.disk.set_content(&path, damaged);
+            let mut corrupted = content.clone();
+            corrupted[from..from + len].fill(0);
+            corrupted[to..to + len].copy_from_slice(&content[from..from + len]);
+            let mut fixture = flushed_log(40);
+            fixture.disk.set_content(&path, corrupted);
             scrub(&mut fixture, 700);
             if to % 2 == 0 {
                 fixture.restart_clean();
@@ -67,22 +67,22 @@ fn misdirected_write_of_several_batches_is_repaired() {
 /// The write is aligned with batch boundaries, so only the offsets reveal it.
 #[test]
 fn recovery_detects_misplaced_batches_by_their_offsets() {
-    let mut intact = filled(40);
+    let mut intact = flushed_log(40);
     let values = intact.values();
     let path = segment_path(0, "log");
     let content = intact.disk.content(&path);
-    let places = batch_positions(&content);
-    for from in 0..places.len() - 3 {
-        for to in 0..places.len() - 3 {
-            let range = places[from]..places[from + 3];
-            if from.abs_diff(to) < 4 || places[to] + range.len() > content.len() {
+    let positions = batch_positions(&content);
+    for from in 0..positions.len() - 3 {
+        for to in 0..positions.len() - 3 {
+            let range = positions[from]..positions[from + 3];
+            if from.abs_diff(to) < 4 || positions[to] + range.len() > content.len() {
                 continue;
             }
-            let mut damaged = content.clone();
-            damaged[range.clone()].fill(0);
-            damaged[places[to]..][..range.len()].copy_from_slice(&content[range.clone()]);
-            let mut fixture = filled(40);
-            fixture.disk.set_content(&path, damaged);
+            let mut corrupted = content.clone();
+            corrupted[range.clone()].fill(0);
+            corrupted[positions[to]..][..range.len()].copy_from_slice(&content[range.clone()]);
+            let mut fixture = flushed_log(40);
+            fixture.disk.set_content(&path, corrupted);
             fixture.crash_process();
             fixture.open();
             scrub(&mut fixture, 700);
@@ -97,16 +97,16 @@ fn recovery_detects_misplaced_batches_by_their_offsets() {
 /// mistake that position for the end of the log.
 #[test]
 fn misdirected_tail_does_not_truncate_flushed_records() {
-    let mut intact = filled(38);
+    let mut intact = flushed_log(38);
     let values = intact.values();
     let path = segment_path(segment_bases(&intact).last().copied().unwrap(), "log");
     let content = intact.disk.content(&path);
     assert!(content.len() > 700, "{}", content.len());
     let mut rng = Rng::new(7);
     // The CRC does not cover the first 16 bytes of a batch, so never split them.
-    let is_whole = |from: &usize| !(1..16).contains(&(from % 145));
+    let keeps_header_intact = |from: &usize| !(1..16).contains(&(from % 145));
     let starts = (content.len() / 2..content.len() - 145).step_by(11);
-    for from in starts.filter(is_whole) {
+    for from in starts.filter(keeps_header_intact) {
         let len = content.len() - from;
         for to in (0..from - len).step_by(37) {
             // Skip cases that are indistinguishable from a write that never happened.
@@ -114,12 +114,12 @@ fn misdirected_tail_does_not_truncate_flushed_records() {
                 continue;
             }
             for (unflushed, is_warm) in [(0, true), (0, false), (1, false), (9, false)] {
-                let mut fixture = filled(38);
+                let mut fixture = flushed_log(38);
                 fixture.directory().write_checkpoints().unwrap();
-                let mut damaged = content.clone();
-                damaged[from..].fill(0);
-                damaged[to..to + len].copy_from_slice(&content[from..]);
-                fixture.disk.set_content(&path, damaged);
+                let mut corrupted = content.clone();
+                corrupted[from..].fill(0);
+                corrupted[to..to + len].copy_from_slice(&content[from..]);
+                fixture.disk.set_content(&path, corrupted);
                 for _ in 0..unflushed {
                     fixture.append(3, &["not flushed"]);
                 }
@@ -150,12 +150,15 @@ fn misdirected_tail_does_not_truncate_flushed_records() {
 /// more records were appended after their intended position.
 #[test]
 fn records_after_misdirected_write_survive_process_crash() {
-    let mut intact = filled(38);
+    let mut intact = flushed_log(38);
     let path = segment_path(segment_bases(&intact).last().copied().unwrap(), "log");
     let content = intact.disk.content(&path);
     let flushed = intact.values().len();
-    let is_whole = |from: &usize| !(1..16).contains(&(from % 145));
-    for from in (0..content.len() - 145).step_by(29).filter(is_whole) {
+    let keeps_header_intact = |from: &usize| !(1..16).contains(&(from % 145));
+    for from in (0..content.len() - 145)
+        .step_by(29)
+        .filter(keeps_header_intact)
+    {
         for to in (0..content.len()).step_by(37) {
             let len = (content.len() - from).min(content.len() - to);
             // Skip moves that omit only a batch's final zero byte, because the next batch's first
@@ -164,12 +167,12 @@ fn records_after_misdirected_write_survive_process_crash() {
                 continue;
             }
             for unflushed in [1, 2, 9] {
-                let mut damaged = content.clone();
-                damaged[from..from + len].fill(0);
-                damaged[to..to + len].copy_from_slice(&content[from..from + len]);
-                let (mut fixture, mut intact) = (filled(38), filled(38));
+                let mut corrupted = content.clone();
+                corrupted[from..from + len].fill(0);
+                corrupted[to..to + len].copy_from_slice(&content[from..from + len]);
+                let (mut fixture, mut intact) = (flushed_log(38), flushed_log(38));
                 fixture.directory().write_checkpoints().unwrap();
-                fixture.disk.set_content(&path, damaged);
+                fixture.disk.set_content(&path, corrupted);
                 for fixture in [&mut fixture, &mut intact] {
                     for number in 0..unflushed {
                         fixture.append(3, &[&format!("not flushed {number}")]);
@@ -181,8 +184,8 @@ fn records_after_misdirected_write_survive_process_crash() {
                 fixture.open();
                 let case = format!("{len} bytes from {from} at {to}, {unflushed}");
                 assert_eq!(fixture.log().log_end_offset(), end, "{case}");
-                let behind = fixture.values_in(values[flushed].0, end.0);
-                assert_eq!(behind, values[flushed..], "{case}");
+                let unflushed_values = fixture.values_in(values[flushed].0, end.0);
+                assert_eq!(unflushed_values, values[flushed..], "{case}");
                 scrub(&mut fixture, 700);
                 repair_with_widening(&mut fixture, &mut intact, (from, to, len));
                 assert_eq!(fixture.values(), values, "{case}");
@@ -208,8 +211,8 @@ fn batch_overwritten_after_its_base_offset_is_repaired() {
     let values = intact.values();
     let path = segment_path(0, "log");
     let content = intact.disk.content(&path);
-    let places = batch_positions(&content);
-    let size = |at: usize| places[at + 1] - places[at];
+    let positions = batch_positions(&content);
+    let size = |at: usize| positions[at + 1] - positions[at];
     let mut reported = 0;
     for (from, to) in (0..8).flat_map(|from| (0..8).map(move |to| (from, to))) {
         // Batches of equal size cannot be told apart.
@@ -217,16 +220,16 @@ fn batch_overwritten_after_its_base_offset_is_repaired() {
             continue;
         }
         for (kept, len) in [(8, size(from) - 8), (10, 300), (10, 700)] {
-            let (source, place) = (places[from] + kept, places[to] + kept);
-            let mut damaged = content.clone();
-            damaged[place..place + len].copy_from_slice(&content[source..source + len]);
+            let (source, target) = (positions[from] + kept, positions[to] + kept);
+            let mut corrupted = content.clone();
+            corrupted[target..target + len].copy_from_slice(&content[source..source + len]);
             let mut fixture = filled();
-            fixture.disk.set_content(&path, damaged);
+            fixture.disk.set_content(&path, corrupted);
             scrub(&mut fixture, 700);
-            repair_with_widening(&mut fixture, &mut intact, (source, place, len));
+            repair_with_widening(&mut fixture, &mut intact, (source, target, len));
             assert!(
                 fixture.disk.content(&path) == content,
-                "{len} bytes from {source} at {place}"
+                "{len} bytes from {source} at {target}"
             );
             assert_eq!(fixture.values(), values);
             reported += 1;
@@ -237,15 +240,15 @@ fn batch_overwritten_after_its_base_offset_is_repaired() {
 
 #[test]
 fn corrupt_base_offset_of_last_batch_in_segment_is_repaired() {
-    let mut intact = filled(40);
+    let mut intact = flushed_log(40);
     let ends = segment_bases(&intact).into_iter().skip(1).chain([80]);
     for (base, end) in segment_bases(&intact).into_iter().zip(ends) {
         for raised_by in [1, 2, 16, 1000] {
-            let mut fixture = filled(40);
+            let mut fixture = flushed_log(40);
             let path = segment_path(base, "log");
             let mut content = fixture.disk.content(&path);
-            let places = batch_positions(&content);
-            let last = places[places.len() - 2];
+            let positions = batch_positions(&content);
+            let last = positions[positions.len() - 2];
             content[last..last + 8].copy_from_slice(&(end - 2 + raised_by).to_be_bytes());
             fixture.disk.set_content(&path, content);
             let request = ReadRequest {
@@ -259,8 +262,12 @@ fn corrupt_base_offset_of_last_batch_in_segment_is_repaired() {
                 matches!(read, Err(LogError::Corrupt { .. })),
                 "{end}: {read:?}"
             );
-            let (found, _) = scrub(&mut fixture, 1 << 20);
-            assert_eq!(found, [Offset(end - 2)..Offset(end)], "{raised_by}");
+            let (corrupt_ranges, _) = scrub(&mut fixture, 1 << 20);
+            assert_eq!(
+                corrupt_ranges,
+                [Offset(end - 2)..Offset(end)],
+                "{raised_by}"
+            );
             repair_all(&mut fixture, &mut intact, 1);
             assert_eq!(fixture.values(), intact.values());
         }
@@ -269,16 +276,10 @@ fn corrupt_base_offset_of_last_batch_in_segment_is_repaired() {
 
 #[test]
 fn truncating_into_offset_gap_ends_log_at_previous_batch() {
-    let mut fixture = filled(2);
+    let mut fixture = flushed_log(2);
     let now = fixture.now;
-    let later = batches_of(&mut filled(40), Offset(40), Offset(42));
+    let later = read_batches(&mut flushed_log(40), Offset(40), Offset(42));
     fixture.log().append_as_follower(&later, now).unwrap();
     fixture.log().truncate_to(Offset(10), now).unwrap();
     assert_eq!(fixture.log().log_end_offset(), Offset(4));
 }
-// RENAME all places positions
-// RENAME all damaged corrupted
-// RENAME all is_whole keeps_header_intact
-// RENAME all behind unflushed_values
-// RENAME all place target
-// RENAME all found corrupt_ranges

@@ -43,8 +43,7 @@ impl Model {
     }
 }
 
-// RENAME Run ModelTest
-struct Run {
+struct ModelTest {
     fixture: Fixture,
     model: Model,
     rng: Rng,
@@ -52,7 +51,7 @@ struct Run {
     flushed: i64,
 }
 
-impl Run {
+impl ModelTest {
     fn new(seed: u64) -> Self {
         let mut rng = Rng::new(seed);
         let config = LogConfig {
@@ -74,8 +73,7 @@ impl Run {
         }
     }
 
-    // RENAME batches random_batches
-    fn batches(&mut self) -> Vec<Vec<String>> {
+    fn random_batches(&mut self) -> Vec<Vec<String>> {
         let count = 1 + self.rng.next_below(4);
         (0..count)
             .map(|_| {
@@ -95,16 +93,16 @@ impl Run {
     }
 
     fn append(&mut self) {
-        let values = self.batches();
+        let values = self.random_batches();
         let (now, epoch) = (self.fixture.now, self.model.epoch);
         let mut base = self.model.end();
-        let follows = self.rng.one_in(2);
+        let is_follower = self.rng.one_in(2);
         let mut batches = Vec::new();
         for values in &values {
             let values: Vec<&str> = values.iter().map(String::as_str).collect();
-            let sent = batch(if follows { base } else { 0 }, &values, now.wall.0);
-            let placed = sent.placed(sent.header().base_offset, LeaderEpoch(epoch));
-            batches.push(if follows {
+            let sent = batch(if is_follower { base } else { 0 }, &values, now.wall.0);
+            let placed = sent.header_for_append(sent.header().base_offset, LeaderEpoch(epoch));
+            batches.push(if is_follower {
                 sent.with_header(placed)
             } else {
                 sent
@@ -117,7 +115,7 @@ impl Run {
                 .disk
                 .limit_space(Some(self.rng.next_below(1500)));
         }
-        let result = if follows {
+        let result = if is_follower {
             self.fixture.log().append_as_follower(&batches, now)
         } else {
             let leader: Vec<_> = batches.iter().map(LeaderBatch::trusted).collect();
@@ -170,8 +168,7 @@ impl Run {
         self.model.advance(offset);
     }
 
-    // RENAME retain enforce_retention
-    fn retain(&mut self) {
+    fn enforce_retention(&mut self) {
         let high_watermark =
             self.model.start + self.rng.next_below(self.model.values.len() as u64 + 1) as i64;
         let now = self.fixture.now;
@@ -225,11 +222,11 @@ impl Run {
         assert!(start <= self.model.start);
         let values = self.fixture.values();
         for (offset, value) in &values {
-            let known = usize::try_from(offset - self.model.start)
+            let expected = usize::try_from(offset - self.model.start)
                 .ok()
                 .and_then(|at| self.model.values.get(at));
             if *offset < self.flushed && *offset >= self.model.start {
-                assert_eq!(Some(value), known, "a flushed record at {offset}");
+                assert_eq!(Some(value), expected, "a flushed record at {offset}");
             }
             assert!(
                 self.model.written[offset].contains(value),
@@ -284,7 +281,7 @@ impl Run {
             0..=10 => self.append(),
             11 => self.truncate(),
             12 => self.advance_start(),
-            13 => self.retain(),
+            13 => self.enforce_retention(),
             14..=16 => self.flush(),
             17 => self.fixture.log().release_memory().unwrap(),
             18 => {
@@ -315,13 +312,17 @@ impl Run {
             }
             _ => {
                 let now = self.fixture.now;
-                let gone = self.model.end() + self.rng.next_below(50) as i64;
+                let new_start = self.model.end() + self.rng.next_below(50) as i64;
                 if self.rng.one_in(6) {
                     self.fixture
                         .log()
-                        .truncate_fully_and_start_at(Offset(gone), now)
+                        .truncate_fully_and_start_at(Offset(new_start), now)
                         .unwrap();
-                    let end = if self.fixture.log().exists() { gone } else { 0 };
+                    let end = if self.fixture.log().exists() {
+                        new_start
+                    } else {
+                        0
+                    };
                     if end == 0 {
                         self.fixture
                             .log()
@@ -352,16 +353,12 @@ fn log_matches_model_under_random_operations() {
         .and_then(|seed| seed.parse().ok())
         .unwrap_or(0);
     for seed in first..first + seeds {
-        let ended = std::panic::catch_unwind(|| {
-            let mut run = Run::new(seed);
+        let result = std::panic::catch_unwind(|| {
+            let mut run = ModelTest::new(seed);
             for _ in 0..150 {
                 run.step();
             }
         });
-        assert!(ended.is_ok(), "HIGHWATER_SEED={seed} HIGHWATER_SEEDS=1");
+        assert!(result.is_ok(), "HIGHWATER_SEED={seed} HIGHWATER_SEEDS=1");
     }
 }
-// RENAME all follows is_follower
-// RENAME all known expected
-// RENAME all gone new_start
-// RENAME all ended result

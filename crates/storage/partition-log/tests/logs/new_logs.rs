@@ -8,8 +8,7 @@ use types::{BrokerEpoch, LeaderEpoch, PartitionIndex, TopicId, TopicPartition};
 
 const ID: TopicId = TopicId::from_u128(4711);
 
-// RENAME numbered partition_with_index
-fn numbered(partition: i32) -> TopicPartition {
+fn partition_with_index(partition: i32) -> TopicPartition {
     TopicPartition {
         partition: PartitionIndex(partition),
         ..crate::support::partition()
@@ -19,7 +18,12 @@ fn numbered(partition: i32) -> TopicPartition {
 fn open(fixture: &Fixture, partition: i32, id: TopicId) -> PartitionLog {
     let config = std::sync::Arc::clone(&fixture.config);
     let directory = fixture.directory();
-    let opened = directory.open_log(&numbered(partition), Some(id), config, fixture.now);
+    let opened = directory.open_log(
+        &partition_with_index(partition),
+        Some(id),
+        config,
+        fixture.now,
+    );
     opened.unwrap().0
 }
 
@@ -33,12 +37,12 @@ fn append(fixture: &Fixture, log: &mut PartitionLog) {
 #[test]
 fn registered_new_logs_are_created_without_flush() {
     let fixture = Fixture::new(small_config());
-    let named: Vec<_> = (1..50).map(|it| (numbered(it), ID)).collect();
+    let new_logs: Vec<_> = (1..50).map(|it| (partition_with_index(it), ID)).collect();
     let before = fixture.disk.sync_count();
     fixture
         .directory()
         .handle()
-        .register_new_logs(&named)
+        .register_new_logs(&new_logs)
         .unwrap();
     let flushes = fixture.disk.sync_count() - before;
     assert!(flushes <= 2, "{flushes} flushes to register the logs");
@@ -55,13 +59,13 @@ fn registered_new_logs_are_created_without_flush() {
 
 #[test]
 fn topic_id_of_new_log_survives_machine_crash() {
-    let mut forgotten = 0;
+    let mut lost_count = 0;
     for seed in 0..60 {
         let mut fixture = Fixture::new(small_config());
         fixture
             .directory()
             .handle()
-            .register_new_logs(&[(numbered(1), ID)])
+            .register_new_logs(&[(partition_with_index(1), ID)])
             .unwrap();
         let mut log = open(&fixture, 1, ID);
         append(&fixture, &mut log);
@@ -75,20 +79,23 @@ fn topic_id_of_new_log_survives_machine_crash() {
         drop(log);
         fixture.crash_machine(&mut Rng::new(seed));
         let path = Path::new(ROOT).join("orders-1/partition.metadata");
-        forgotten += usize::from(
+        lost_count += usize::from(
             !fixture
                 .disk
                 .content(&path)
                 .ends_with(ID.to_string().as_bytes()),
         );
         fixture.open();
-        let found = fixture.directory().topic_id_of(&numbered(1)).unwrap();
-        assert_eq!(found, Some(ID), "seed {seed}");
+        let topic_id = fixture
+            .directory()
+            .topic_id_of(&partition_with_index(1))
+            .unwrap();
+        assert_eq!(topic_id, Some(ID), "seed {seed}");
         // A recreated topic of the same name gets a new log.
         let log = open(&fixture, 1, TopicId::from_u128(9));
         assert!(!log.exists(), "seed {seed}");
     }
-    assert!(forgotten > 10, "the file was lost {forgotten} times only");
+    assert!(lost_count > 10, "the file was lost {lost_count} times only");
 }
 
 #[test]
@@ -98,7 +105,7 @@ fn new_logs_file_is_removed_after_clean_shutdown() {
         fixture
             .directory()
             .handle()
-            .register_new_logs(&[(numbered(1), ID)])
+            .register_new_logs(&[(partition_with_index(1), ID)])
             .unwrap();
         let mut log = open(&fixture, 1, ID);
         append(&fixture, &mut log);
@@ -112,8 +119,11 @@ fn new_logs_file_is_removed_after_clean_shutdown() {
         );
         fixture.crash_machine(&mut Rng::new(seed));
         fixture.open();
-        let found = fixture.directory().topic_id_of(&numbered(1)).unwrap();
-        assert_eq!(found, Some(ID), "seed {seed}");
+        let topic_id = fixture
+            .directory()
+            .topic_id_of(&partition_with_index(1))
+            .unwrap();
+        assert_eq!(topic_id, Some(ID), "seed {seed}");
     }
 }
 
@@ -126,6 +136,3 @@ fn shutdown_is_not_clean_if_a_log_is_unflushed() {
     let directory = fixture.directory.take().unwrap();
     assert!(!directory.close_clean(BrokerEpoch(7)).unwrap());
 }
-// RENAME all named new_logs
-// RENAME all forgotten lost_count
-// RENAME all found topic_id

@@ -97,22 +97,21 @@ fn read(fixture: &mut Fixture, from: i64) -> Vec<(i64, String)> {
         at_least_one: true,
     };
     let read = fixture.log().read(&request).unwrap().records;
-    let mut found = Vec::new();
+    let mut records_read = Vec::new();
     for batch in Batch::split_stored(read.into_bytes().unwrap()) {
         let batch = batch.unwrap();
         batch.verify_crc().unwrap();
         for record in batch.records(1 << 20).unwrap() {
             let record = record.unwrap();
             let value = String::from_utf8(record.value.unwrap().to_vec()).unwrap();
-            found.push((record.offset.0, value));
+            records_read.push((record.offset.0, value));
         }
     }
-    found.retain(|(offset, _)| *offset >= from);
-    found
+    records_read.retain(|(offset, _)| *offset >= from);
+    records_read
 }
 
-// RENAME each_format for_each_format
-fn each_format(check: impl Fn(Fixture, u8)) {
+fn for_each_format(check: impl Fn(Fixture, u8)) {
     for magic in [0, 1] {
         for is_compressed in [false, true] {
             check(fixture(magic, is_compressed), magic);
@@ -129,7 +128,7 @@ fn expected(from: i64, end: i64) -> Vec<(i64, String)> {
 
 #[test]
 fn legacy_messages_are_readable_and_new_batches_can_follow() {
-    each_format(|mut fixture, _| {
+    for_each_format(|mut fixture, _| {
         fixture.open();
         assert!(!fixture.recovery.scanned);
         assert_eq!(fixture.log().log_end_offset(), Offset(21));
@@ -146,7 +145,7 @@ fn legacy_messages_are_readable_and_new_batches_can_follow() {
 
 #[test]
 fn legacy_messages_survive_crashes() {
-    each_format(|mut fixture, _| {
+    for_each_format(|mut fixture, _| {
         fixture.open();
         fixture.append(0, &["new 21"]);
         fixture.flush();
@@ -164,18 +163,18 @@ fn legacy_messages_survive_crashes() {
 
 #[test]
 fn timestamp_lookup_finds_legacy_messages() {
-    each_format(|mut fixture, magic| {
+    for_each_format(|mut fixture, magic| {
         fixture.open();
-        let found = fixture.log().offset_for_timestamp(Timestamp(6500)).unwrap();
+        let records_read = fixture.log().offset_for_timestamp(Timestamp(6500)).unwrap();
         // Magic 0 has no timestamps.
         let offset = if magic == 0 { 20 } else { 7 };
-        assert_eq!(found.unwrap().offset, Offset(offset));
+        assert_eq!(records_read.unwrap().offset, Offset(offset));
     });
 }
 
 #[test]
 fn follower_appends_legacy_messages_unchanged() {
-    each_format(|mut leader, _| {
+    for_each_format(|mut leader, _| {
         leader.open();
         let content = leader.disk.content(&segment_path(0, "log"));
         let batches: Result<Vec<_>, _> = Batch::split_stored(content.clone().into()).collect();
@@ -190,7 +189,7 @@ fn follower_appends_legacy_messages_unchanged() {
 
 #[test]
 fn corrupt_legacy_message_is_reported_and_rest_is_readable() {
-    each_format(|mut fixture, _| {
+    for_each_format(|mut fixture, _| {
         fixture.open();
         fixture.flush();
         fixture.crash_process();
@@ -201,10 +200,10 @@ fn corrupt_legacy_message_is_reported_and_rest_is_readable() {
         content[first + 40] ^= 1;
         fixture.disk.set_content(&path, content);
         fixture.open();
-        let [damaged] = &fixture.recovery.corrupt_ranges[..] else {
+        let [corrupt] = &fixture.recovery.corrupt_ranges[..] else {
             panic!("{:?}", fixture.recovery);
         };
-        let (start, end) = (damaged.start, damaged.end.0);
+        let (start, end) = (corrupt.start, corrupt.end.0);
         assert_eq!(read(&mut fixture, end), expected(end, 21));
         let request = ReadRequest {
             from: start,
@@ -216,5 +215,3 @@ fn corrupt_legacy_message_is_reported_and_rest_is_readable() {
         assert!(matches!(error, LogError::Corrupt { .. }), "{error}");
     });
 }
-// RENAME all damaged corrupt
-// RENAME all found records_read

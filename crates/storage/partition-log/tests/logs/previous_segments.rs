@@ -9,8 +9,7 @@ use types::Offset;
 use crate::support::scrubbing::*;
 use crate::support::*;
 
-// RENAME previous previous_segment_bases
-fn previous(fixture: &Fixture) -> Vec<i64> {
+fn previous_segment_bases(fixture: &Fixture) -> Vec<i64> {
     let names = fixture.disk.names(&log_path());
     let bases = names
         .iter()
@@ -32,14 +31,13 @@ fn read_previous(fixture: &mut Fixture, from: i64, bytes_max: u64) -> Vec<i64> {
 
 fn copy_up_to(fixture: &mut Fixture, end: i64) {
     let (from, now) = (fixture.log().log_end_offset(), fixture.now);
-    let batches = batches_of(&mut filled(40), from, Offset(end));
+    let batches = read_batches(&mut flushed_log(40), from, Offset(end));
     fixture.log().append_as_follower(&batches, now).unwrap();
     fixture.log().drop_previous_below(Offset(end), now).unwrap();
 }
 
-// RENAME emptied log_being_recopied
-fn emptied() -> (Fixture, Vec<i64>) {
-    let mut fixture = filled(40);
+fn log_being_recopied() -> (Fixture, Vec<i64>) {
+    let mut fixture = flushed_log(40);
     let (bases, now) = (segment_bases(&fixture), fixture.now);
     fixture.log().begin_copy(now).unwrap();
     (fixture, bases)
@@ -47,10 +45,13 @@ fn emptied() -> (Fixture, Vec<i64>) {
 
 #[test]
 fn old_segments_stay_readable_until_their_records_are_recopied() {
-    let (mut fixture, bases) = emptied();
+    let (mut fixture, bases) = log_being_recopied();
     copy_up_to(&mut fixture, bases[2] + 2);
     fixture.restart_clean();
-    assert_eq!(previous(&fixture), [&bases[2..], &[80]].concat());
+    assert_eq!(
+        previous_segment_bases(&fixture),
+        [&bases[2..], &[80]].concat()
+    );
     for offset in bases[2]..80 {
         assert_eq!(read_previous(&mut fixture, offset, 1), [offset / 2 * 2]);
     }
@@ -61,7 +62,7 @@ fn old_segments_stay_readable_until_their_records_are_recopied() {
 
 #[test]
 fn restarted_copy_keeps_all_previous_records() {
-    let (mut fixture, bases) = emptied();
+    let (mut fixture, bases) = log_being_recopied();
     copy_up_to(&mut fixture, bases[2] + 2);
     let now = fixture.now;
     fixture.log().begin_copy(now).unwrap();
@@ -72,7 +73,7 @@ fn restarted_copy_keeps_all_previous_records() {
 
 #[test]
 fn corrupt_or_deleted_previous_segment_yields_no_wrong_records() {
-    let (mut fixture, bases) = emptied();
+    let (mut fixture, bases) = log_being_recopied();
     let path = segment_path(0, "log.previous");
     let mut content = fixture.disk.content(&path);
     content[70] ^= 1;
@@ -86,7 +87,7 @@ fn corrupt_or_deleted_previous_segment_yields_no_wrong_records() {
 
 #[test]
 fn finished_copy_leaves_no_previous_segments() {
-    let (mut fixture, _) = emptied();
+    let (mut fixture, _) = log_being_recopied();
     copy_up_to(&mut fixture, 80);
     let now = fixture.now;
     fixture.log().finish_copy().unwrap();
@@ -97,13 +98,13 @@ fn finished_copy_leaves_no_previous_segments() {
         !names.iter().any(|name| name.contains(".log.")),
         "{names:?}"
     );
-    assert_eq!(fixture.values(), filled(40).values());
+    assert_eq!(fixture.values(), flushed_log(40).values());
 }
 
 /// A leader that has restarted can report a high watermark far below its committed records.
 #[test]
 fn copy_that_finishes_early_keeps_remaining_previous_segments() {
-    let (mut fixture, bases) = emptied();
+    let (mut fixture, bases) = log_being_recopied();
     copy_up_to(&mut fixture, bases[2] + 2);
     fixture.log().finish_copy().unwrap();
     fixture.restart_clean();

@@ -15,7 +15,7 @@ fn appended_records_are_readable_from_every_offset() {
     assert!(
         all.iter()
             .enumerate()
-            .all(|(place, (offset, _))| place as i64 == *offset)
+            .all(|(index, (offset, _))| index as i64 == *offset)
     );
     for from in 0..120 {
         assert_eq!(
@@ -99,4 +99,3 @@ fn read_fails_after_disk_error_while_sending_file() {
     let error = fixture.log().read(&read_to_end(0)).unwrap_err();
     assert!(error.is_disk_failure(), "{error}");
 }
-// RENAME all place index

@@ -27,26 +27,29 @@ fn torn_tail_is_truncated_to_batch_boundary() {
     let content = fixture.disk.content(&last);
     fixture.crash_process();
     let batch = content.len() / 7;
-    for cut in 0..=batch {
+    for removed_bytes in 0..=batch {
         let mut torn = Fixture {
             disk: fixture.disk.copy(),
             ..Fixture::new(small_config())
         };
         torn.directory = None;
         torn.disk
-            .set_content(&last, content[..content.len() - cut].to_vec());
+            .set_content(&last, content[..content.len() - removed_bytes].to_vec());
         torn.open();
-        let left = torn.values();
-        assert_eq!(left, intact[..left.len()]);
-        let lost = usize::from(cut > 0) + usize::from(cut > 145);
-        assert!(intact.len() - left.len() <= 2 * lost, "{cut}");
+        let remaining = torn.values();
+        assert_eq!(remaining, intact[..remaining.len()]);
+        let lost = usize::from(removed_bytes > 0) + usize::from(removed_bytes > 145);
+        assert!(
+            intact.len() - remaining.len() <= 2 * lost,
+            "{removed_bytes}"
+        );
         assert_eq!(
             torn.recovery.truncated_bytes > 0,
-            cut > 0 && cut % 145 != 0 && left.len() < intact.len()
+            removed_bytes > 0 && removed_bytes % 145 != 0 && remaining.len() < intact.len()
         );
         torn.append(1, &["after"]);
         torn.restart_clean();
-        assert_eq!(torn.values().len(), left.len() + 1);
+        assert_eq!(torn.values().len(), remaining.len() + 1);
     }
 }
 
@@ -65,7 +68,7 @@ fn corruption_below_recovery_point_is_reported_not_truncated() {
         fixture.log().size_bytes() as usize
     };
     // Positions in the records, the CRC, the magic byte, the length and the base offset.
-    for place in [100, 18, 16, 10, 2, 6, 7] {
+    for position in [100, 18, 16, 10, 2, 6, 7] {
         let mut fixture = Fixture::new(partition_log::LogConfig {
             segment_bytes: 1 << 20,
             ..small_config()
@@ -76,16 +79,16 @@ fn corruption_below_recovery_point_is_reported_not_truncated() {
         fixture.directory().write_checkpoints().unwrap();
         fill_with_pairs(&mut fixture, 3);
         fixture.crash_machine(&mut Rng::new(3));
-        flip_bit(&fixture, 0, 5 * size + place);
+        flip_bit(&fixture, 0, 5 * size + position);
         fixture.open();
         assert_eq!(
             fixture.recovery.corrupt_ranges,
             [Offset(10)..Offset(12)],
-            "{place}"
+            "{position}"
         );
         assert!(fixture.log().log_end_offset() >= Offset(60));
-        assert_eq!(fixture.values_in(0, 10), intact[..10], "{place}");
-        assert_eq!(fixture.values_in(12, 60), intact[12..60], "{place}");
+        assert_eq!(fixture.values_in(0, 10), intact[..10], "{position}");
+        assert_eq!(fixture.values_in(12, 60), intact[12..60], "{position}");
         for offset in [10, 11] {
             let request = ReadRequest {
                 from: Offset(offset),
@@ -145,9 +148,9 @@ fn corruption_in_older_segment_is_found_when_snapshots_are_lost() {
     fixture.disk.crash_machine(&mut Rng::new(3));
     fixture.open();
     assert_eq!(fixture.log().log_end_offset(), end);
-    let damaged = fixture.log().corrupt_ranges();
-    assert_eq!(damaged.len(), 1, "{damaged:?}");
-    assert_eq!(damaged[0].start, Offset(0));
+    let corrupt = fixture.log().corrupt_ranges();
+    assert_eq!(corrupt.len(), 1, "{corrupt:?}");
+    assert_eq!(corrupt[0].start, Offset(0));
 }
 
 /// A clean start reads no batches, so a fetch is the first to hit the corruption.
@@ -313,8 +316,8 @@ fn records_that_reappear_after_crash_keep_their_leader_epochs() {
     let epochs = fixture.log().epochs().unwrap();
     for offset in start.0..24 {
         let epoch = [0, 2, 5][usize::try_from(offset / 8).unwrap()];
-        let known = epochs.epoch_for_offset(Offset(offset));
-        assert_eq!(known, Some(LeaderEpoch(epoch)), "{offset}");
+        let actual = epochs.epoch_for_offset(Offset(offset));
+        assert_eq!(actual, Some(LeaderEpoch(epoch)), "{offset}");
     }
 }
 
@@ -339,8 +342,7 @@ fn flushed_end_offset_is_reported_only_after_machine_crash() {
     assert_eq!(fixture.recovery.flushed_end, Some(Offset(1)));
 }
 
-// RENAME outcome check_sequence
-fn outcome(fixture: &mut Fixture, sequence: i32, id: i64) -> Option<SequenceOutcome> {
+fn check_sequence(fixture: &mut Fixture, sequence: i32, id: i64) -> Option<SequenceOutcome> {
     let append = ProducerAppend {
         producer_id: ProducerId(id),
         producer_epoch: ProducerEpoch(0),
@@ -371,13 +373,16 @@ fn duplicate_detection_window_survives_all_restart_kinds() {
     let check = |fixture: &mut Fixture, last: i32| {
         for sequence in last - 4..=last {
             assert_eq!(
-                outcome(fixture, sequence, 9),
+                check_sequence(fixture, sequence, 9),
                 duplicate(sequence),
                 "{sequence}"
             );
         }
-        assert_eq!(outcome(fixture, last - 5, 9), None);
-        assert_eq!(outcome(fixture, last + 1, 9), Some(SequenceOutcome::New));
+        assert_eq!(check_sequence(fixture, last - 5, 9), None);
+        assert_eq!(
+            check_sequence(fixture, last + 1, 9),
+            Some(SequenceOutcome::New)
+        );
     };
     let mut fixture = Fixture::new(small_config());
     let mut rng = Rng::new(7);
@@ -408,8 +413,11 @@ fn duplicate_detection_window_survives_all_restart_kinds() {
     }
     let now = fixture.now;
     fixture.log().truncate_to(Offset(150), now).unwrap();
-    assert_eq!(outcome(&mut fixture, 149, 9), duplicate(149));
-    assert_eq!(outcome(&mut fixture, 150, 9), Some(SequenceOutcome::New));
+    assert_eq!(check_sequence(&mut fixture, 149, 9), duplicate(149));
+    assert_eq!(
+        check_sequence(&mut fixture, 150, 9),
+        Some(SequenceOutcome::New)
+    );
 }
 
 /// Writes transactions and aborts half of them. Returns the first offset and the marker offset of
@@ -433,7 +441,7 @@ fn write_transactions(
             .producer(ProducerId(5), ProducerEpoch(0), 2 * round)
             .transactional();
         builder.append(Timestamp(1000), None, Some(&[b'x'; 50]), &[]);
-        let first = append(fixture, &Batch::first(&builder.build()).unwrap());
+        let first = append(fixture, &Batch::parse_first(&builder.build()).unwrap());
         assert_eq!(
             fixture.log().producers().unwrap().first_unstable_offset(),
             Some(first)
@@ -443,7 +451,7 @@ fn write_transactions(
             coordinator_epoch: 1,
         };
         let marker = marker.to_batch(Offset(0), Timestamp(1000), ProducerId(5), ProducerEpoch(0));
-        let last = append(fixture, &Batch::first(&marker).unwrap());
+        let last = append(fixture, &Batch::parse_first(&marker).unwrap());
         if round % 2 == 1 {
             aborted.push((first, last));
         }
@@ -457,8 +465,7 @@ fn write_transactions(
 }
 
 /// Returns the aborted transactions of the whole log.
-// RENAME aborted_in_all all_aborted_transactions
-fn aborted_in_all(fixture: &mut Fixture) -> Vec<(Offset, Offset)> {
+fn all_aborted_transactions(fixture: &mut Fixture) -> Vec<(Offset, Offset)> {
     let found = fixture.log().aborted_in(Offset(0)..Offset(1000)).unwrap();
     let found = found.iter();
     found
@@ -470,16 +477,16 @@ fn aborted_in_all(fixture: &mut Fixture) -> Vec<(Offset, Offset)> {
 fn aborted_transactions_survive_restart_and_truncation() {
     let mut fixture = Fixture::new(small_config());
     let aborted = write_transactions(&mut fixture, |_| {});
-    assert_eq!(aborted_in_all(&mut fixture), aborted);
+    assert_eq!(all_aborted_transactions(&mut fixture), aborted);
     assert!(fixture.log().segment_count() > 2);
     fixture.restart_clean();
-    assert_eq!(aborted_in_all(&mut fixture), aborted);
+    assert_eq!(all_aborted_transactions(&mut fixture), aborted);
     fixture.crash_process();
     fixture.open();
-    assert_eq!(aborted_in_all(&mut fixture), aborted);
+    assert_eq!(all_aborted_transactions(&mut fixture), aborted);
     let now = fixture.now;
     fixture.log().truncate_to(Offset(41), now).unwrap();
-    assert_eq!(aborted_in_all(&mut fixture), aborted[..10]);
+    assert_eq!(all_aborted_transactions(&mut fixture), aborted[..10]);
     assert_eq!(
         fixture
             .log()
@@ -501,7 +508,7 @@ fn flushed_aborted_transactions_survive_machine_crash() {
             fixture.directory().write_checkpoints().unwrap();
             fixture.crash_machine(&mut rng);
             fixture.open();
-            let found = aborted_in_all(&mut fixture);
+            let found = all_aborted_transactions(&mut fixture);
             assert_eq!(found, aborted, "seed {seed}, crash {crash}");
             // Move the recovery point past the segment whose index recovery has just rebuilt.
             fixture.append(0, &["x".repeat(1000).as_str()]);
@@ -562,8 +569,3 @@ fn closed_log_reopens_without_recovery() {
     fixture.restart_clean();
     assert_eq!(fixture.values().len(), 61);
 }
-// RENAME all place position
-// RENAME all damaged corrupt
-// RENAME all known actual
-// RENAME all cut removed_bytes
-// RENAME all left remaining

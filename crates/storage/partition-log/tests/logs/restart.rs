@@ -152,7 +152,7 @@ fn clean_start_reads_no_segment() {
 /// The pending registration is discarded once it has completed, or if data may have been lost.
 #[test]
 fn pending_registration_survives_restart_without_data_loss() {
-    let asked = |fixture: &mut Fixture| {
+    let pending = |fixture: &mut Fixture| {
         fixture
             .directory()
             .pending_registration()
@@ -165,7 +165,7 @@ fn pending_registration_survives_restart_without_data_loss() {
         .unwrap();
     fixture.crash_process();
     fixture.open();
-    assert_eq!(asked(&mut fixture), None, "no previous broker epoch");
+    assert_eq!(pending(&mut fixture), None, "no previous broker epoch");
     fixture
         .directory()
         .set_broker_epoch(BrokerEpoch(5))
@@ -173,7 +173,7 @@ fn pending_registration_survives_restart_without_data_loss() {
     fill(&mut fixture, 1);
     fixture.crash_process();
     fixture.open();
-    assert_eq!(asked(&mut fixture), None);
+    assert_eq!(pending(&mut fixture), None);
     fixture
         .directory()
         .save_pending_registration("second run=7")
@@ -190,7 +190,7 @@ fn pending_registration_survives_restart_without_data_loss() {
     ] {
         restart(&mut fixture);
         fixture.open();
-        assert_eq!(asked(&mut fixture).as_deref(), Some("second run=7"));
+        assert_eq!(pending(&mut fixture).as_deref(), Some("second run=7"));
     }
     let before = fixture.disk.copy();
     fixture
@@ -199,13 +199,13 @@ fn pending_registration_survives_restart_without_data_loss() {
         .unwrap();
     fixture.crash_process();
     fixture.open();
-    assert_eq!(asked(&mut fixture), None, "the registration completed");
+    assert_eq!(pending(&mut fixture), None, "the registration completed");
 
     fixture.crash_process();
     fixture.disk = before;
     fixture.crash_machine(&mut Rng::new(1));
     fixture.open();
-    assert_eq!(asked(&mut fixture), None, "data may have been lost");
+    assert_eq!(pending(&mut fixture), None, "data may have been lost");
 }
 
 #[test]
@@ -227,4 +227,3 @@ fn highest_controller_epoch_survives_machine_crash() {
     fixture.directory().set_controller_epoch(older).unwrap();
     assert_eq!(fixture.directory().controller_epoch(), ControllerEpoch(12));
 }
-// RENAME all asked pending

@@ -9,7 +9,7 @@ use types::Offset;
 
 #[test]
 fn scrub_reads_intact_log_once_and_finds_nothing() {
-    let mut fixture = filled(40);
+    let mut fixture = flushed_log(40);
     let size = fixture.log().size_bytes();
     for bytes in [1, 500, 1 << 20] {
         assert_eq!(scrub(&mut fixture, bytes), (Vec::new(), size));
@@ -21,31 +21,31 @@ fn scrub_reads_intact_log_once_and_finds_nothing() {
 
 #[test]
 fn any_corrupt_byte_is_found_isolated_and_repaired() {
-    let mut intact = filled(40);
+    let mut intact = flushed_log(40);
     let values = intact.values();
     let bases = segment_bases(&intact);
     assert!(bases.len() > 3);
     for &base in &bases {
         let content = intact.disk.content(&segment_path(base, "log"));
         for at in (0..content.len()).step_by(13) {
-            let mut fixture = filled(40);
-            let mut damaged = content.clone();
-            damaged[at] ^= 0x10;
+            let mut fixture = flushed_log(40);
+            let mut corrupted = content.clone();
+            corrupted[at] ^= 0x10;
             fixture
                 .disk
-                .set_content(&segment_path(base, "log"), damaged);
+                .set_content(&segment_path(base, "log"), corrupted);
             let (found, _) = scrub(&mut fixture, 700);
             assert!(!found.is_empty(), "byte {at} of segment {base}");
-            let known: Vec<_> = found
+            let corrupt_offsets: Vec<_> = found
                 .iter()
                 .flat_map(|range| range.start.0..range.end.0)
                 .collect();
             for offset in 0..80 {
                 let read = fixture.log().header_at(Offset(offset));
-                let is_damaged = matches!(read, Err(LogError::Corrupt { .. }));
+                let is_corrupt = matches!(read, Err(LogError::Corrupt { .. }));
                 assert_eq!(
-                    is_damaged,
-                    known.contains(&offset),
+                    is_corrupt,
+                    corrupt_offsets.contains(&offset),
                     "byte {at} of segment {base}, offset {offset}"
                 );
             }
@@ -68,7 +68,7 @@ fn any_corrupt_byte_is_found_isolated_and_repaired() {
 /// The repair must work even if the corrupt range cannot be saved.
 #[test]
 fn corruption_found_on_full_disk_is_repaired() {
-    let (mut fixture, mut intact) = (filled(12), filled(12));
+    let (mut fixture, mut intact) = (flushed_log(12), flushed_log(12));
     let path = segment_path(segment_bases(&fixture)[0], "log");
     let mut content = fixture.disk.content(&path);
     content[80] ^= 1;
@@ -82,19 +82,18 @@ fn corruption_found_on_full_disk_is_repaired() {
 }
 
 #[test]
-// RENAME local cut lost_bytes
 fn segment_with_lost_tail_is_repaired() {
-    let mut intact = filled(40);
+    let mut intact = flushed_log(40);
     let values = intact.values();
     for &base in &segment_bases(&intact)[1..3] {
         let content = intact.disk.content(&segment_path(base, "log"));
-        for cut in [1, 100, 145, 145 * 2, content.len()] {
-            let mut fixture = filled(40);
-            let short = content[..content.len() - cut.min(content.len())].to_vec();
+        for lost_bytes in [1, 100, 145, 145 * 2, content.len()] {
+            let mut fixture = flushed_log(40);
+            let short = content[..content.len() - lost_bytes.min(content.len())].to_vec();
             fixture.disk.set_content(&segment_path(base, "log"), short);
             assert!(
                 !scrub(&mut fixture, 700).0.is_empty(),
-                "{cut} bytes of {base}"
+                "{lost_bytes} bytes of {base}"
             );
             repair_all(&mut fixture, &mut intact, 2);
             assert_eq!(fixture.disk.content(&segment_path(base, "log")), content);
@@ -105,18 +104,18 @@ fn segment_with_lost_tail_is_repaired() {
 
 #[test]
 fn repair_rejects_batches_that_differ_from_original() {
-    let mut intact = filled(40);
-    let mut fixture = filled(40);
+    let mut intact = flushed_log(40);
+    let mut fixture = flushed_log(40);
     let path = segment_path(0, "log");
     let content = fixture.disk.content(&path);
-    let mut damaged = content.clone();
-    damaged[200] ^= 1;
-    fixture.disk.set_content(&path, damaged.clone());
+    let mut corrupted = content.clone();
+    corrupted[200] ^= 1;
+    fixture.disk.set_content(&path, corrupted.clone());
     let (found, _) = scrub(&mut fixture, 1 << 20);
     let range = found[0].clone();
-    let right = batches_of(&mut intact, range.start, range.end);
-    let header = *right[0].header();
-    let other_epoch = right[0].with_header(records::BatchHeader {
+    let original = read_batches(&mut intact, range.start, range.end);
+    let header = *original[0].header();
+    let other_epoch = original[0].with_header(records::BatchHeader {
         leader_epoch: types::LeaderEpoch(2),
         ..header
     });
@@ -133,54 +132,54 @@ fn repair_rejects_batches_that_differ_from_original() {
         leader_epoch: header.leader_epoch,
         ..*longer.header()
     });
-    let elsewhere = batches_of(&mut intact, range.end, range.end + 2);
-    let mut broken = right[0].bytes().to_vec();
-    broken[100] ^= 1;
-    let broken = Batch::first(&broken.into()).unwrap();
+    let other_offsets = read_batches(&mut intact, range.end, range.end + 2);
+    let mut bad_crc = original[0].bytes().to_vec();
+    bad_crc[100] ^= 1;
+    let bad_crc = Batch::parse_first(&bad_crc.into()).unwrap();
     for wrong in [
         vec![other_epoch],
         vec![longer],
-        elsewhere,
-        vec![broken],
+        other_offsets,
+        vec![bad_crc],
         Vec::new(),
     ] {
-        let refused = fixture.log().repair(range.start, &wrong);
+        let result = fixture.log().repair(range.start, &wrong);
         assert!(
-            matches!(refused, Err(LogError::InvalidBatch(_))),
-            "{refused:?}"
+            matches!(result, Err(LogError::InvalidBatch(_))),
+            "{result:?}"
         );
-        assert_eq!(fixture.disk.content(&path), damaged);
+        assert_eq!(fixture.disk.content(&path), corrupted);
     }
-    assert!(fixture.log().repair(range.start.next(), &right).is_err());
+    assert!(fixture.log().repair(range.start.next(), &original).is_err());
     repair_all(&mut fixture, &mut intact, 1);
     assert_eq!(fixture.disk.content(&path), content);
 }
 
 #[test]
 fn concurrent_truncation_invalidates_scrub_and_repair() {
-    let mut fixture = filled(40);
+    let mut fixture = flushed_log(40);
     let path = segment_path(*segment_bases(&fixture).last().unwrap(), "log");
     let mut content = fixture.disk.content(&path);
     let at = content.len() - 100;
     content[at] ^= 1;
     fixture.disk.set_content(&path, content.clone());
-    let mut place = None;
-    while let Some(slice) = fixture.log().begin_scrub(place, 700).unwrap() {
+    let mut position = None;
+    while let Some(slice) = fixture.log().begin_scrub(position, 700).unwrap() {
         slice.run().unwrap();
         let now = fixture.now;
-        if place.is_some() && fixture.log().log_end_offset() == Offset(80) {
+        if position.is_some() && fixture.log().log_end_offset() == Offset(80) {
             fixture.log().truncate_to(Offset(60), now).unwrap();
         }
         let scrubbed = fixture.log().finish_scrub(&slice).unwrap();
-        assert_eq!(scrubbed.found, None);
-        place = scrubbed.next;
+        assert_eq!(scrubbed.new_corrupt_offsets, None);
+        position = scrubbed.next;
     }
     // The truncation also removes the range that is being repaired.
-    let mut intact = filled(40);
-    let mut fixture = filled(40);
+    let mut intact = flushed_log(40);
+    let mut fixture = flushed_log(40);
     fixture.disk.set_content(&path, content);
     let range = scrub(&mut fixture, 1 << 20).0[0].clone();
-    let batches = batches_of(&mut intact, range.start, range.end);
+    let batches = read_batches(&mut intact, range.start, range.end);
     let repair = fixture.log().repair(range.start, &batches).unwrap();
     let now = fixture.now;
     fixture.log().truncate_to(Offset(60), now).unwrap();
@@ -190,23 +189,25 @@ fn concurrent_truncation_invalidates_scrub_and_repair() {
 
 /// The truncation offset lies within a corrupt range that starts in committed records.
 #[test]
-// RENAME local cut truncation_offset
 fn partially_truncated_corrupt_range_is_repaired() {
-    let mut intact = filled(38);
+    let mut intact = flushed_log(38);
     let base = segment_bases(&intact).last().copied().unwrap();
     let path = segment_path(base, "log");
     let content = intact.disk.content(&path);
     for (from, end) in (0..8).flat_map(|from| (from + 1..9).map(move |end| (from, end))) {
         for restarts in [false, true] {
-            let mut fixture = filled(38);
-            let mut damaged = content.clone();
-            damaged[145 * from..145 * 9].fill(0);
-            fixture.disk.set_content(&path, damaged);
+            let mut fixture = flushed_log(38);
+            let mut corrupted = content.clone();
+            corrupted[145 * from..145 * 9].fill(0);
+            fixture.disk.set_content(&path, corrupted);
             scrub(&mut fixture, 700);
-            let cut = base + 2 * i64::try_from(end).unwrap();
+            let truncation_offset = base + 2 * i64::try_from(end).unwrap();
             let now = fixture.now;
-            fixture.log().truncate_to(Offset(cut), now).unwrap();
-            assert_eq!(fixture.log().log_end_offset(), Offset(cut));
+            fixture
+                .log()
+                .truncate_to(Offset(truncation_offset), now)
+                .unwrap();
+            assert_eq!(fixture.log().log_end_offset(), Offset(truncation_offset));
             assert!(
                 fixture.disk.content(&path).len() >= 145 * end,
                 "{from} to {end}"
@@ -218,7 +219,10 @@ fn partially_truncated_corrupt_range_is_repaired() {
             repair_with_widening(&mut fixture, &mut intact, (from, end, 0));
             assert_eq!(fixture.disk.content(&path), content[..145 * end]);
             assert_eq!(scrub(&mut fixture, 700).0, Vec::new());
-            assert_eq!(fixture.values().len(), usize::try_from(cut).unwrap() + 2);
+            assert_eq!(
+                fixture.values().len(),
+                usize::try_from(truncation_offset).unwrap() + 2
+            );
         }
     }
 }
@@ -245,12 +249,12 @@ fn read_does_not_mistake_corrupt_base_offset_for_gap() {
             };
             let read = fixture.log().read(&request);
             let begins_before = from < 20;
-            let is_right = match &read {
+            let is_expected = match &read {
                 Err(LogError::Corrupt { .. }) => true,
                 Ok(read) => begins_before && !read.records.is_empty(),
                 Err(_) => false,
             };
-            assert!(is_right, "byte {byte}, {from} to {up_to}: {read:?}");
+            assert!(is_expected, "byte {byte}, {from} to {up_to}: {read:?}");
         }
         assert_eq!(scrub(&mut fixture, 1 << 20).0, [Offset(20)..Offset(22)]);
     }
@@ -258,18 +262,18 @@ fn read_does_not_mistake_corrupt_base_offset_for_gap() {
 
 #[test]
 fn scrub_pass_ends_although_log_keeps_growing() {
-    let mut fixture = filled(40);
+    let mut fixture = flushed_log(40);
     let size = fixture.log().size_bytes();
-    let mut place = None;
+    let mut position = None;
     let mut read = 0;
     for _ in 0..1000 {
-        let Some(slice) = fixture.log().begin_scrub(place, 300).unwrap() else {
+        let Some(slice) = fixture.log().begin_scrub(position, 300).unwrap() else {
             assert!((size..size + 400).contains(&read), "{read} of {size} bytes");
             return;
         };
         slice.run().unwrap();
         let scrubbed = fixture.log().finish_scrub(&slice).unwrap();
-        (place, read) = (scrubbed.next, read + scrubbed.bytes);
+        (position, read) = (scrubbed.next, read + scrubbed.bytes);
         fixture.append(3, &[&"x".repeat(300)]);
         fixture.flush();
     }
@@ -301,12 +305,3 @@ fn repair_restores_epoch_start_offset_missing_from_checkpoint() {
         intact.log().epochs().unwrap()
     );
 }
-// RENAME all damaged corrupted
-// RENAME all known corrupt_offsets
-// RENAME all is_damaged is_corrupt
-// RENAME all refused result
-// RENAME all place position
-// RENAME all right original
-// RENAME all broken bad_crc
-// RENAME all elsewhere other_offsets
-// RENAME all is_right is_expected

@@ -11,7 +11,7 @@ fn append(fixture: &mut Fixture, times: &[i64]) {
     for time in times {
         batch.append(Timestamp(*time), None, Some(&[b'v'; 300]), &[]);
     }
-    let (batch, now) = (Batch::first(&batch.build()).unwrap(), fixture.now);
+    let (batch, now) = (Batch::parse_first(&batch.build()).unwrap(), fixture.now);
     let batches = [LeaderBatch::trusted(&batch)];
     fixture
         .log()
@@ -20,8 +20,7 @@ fn append(fixture: &mut Fixture, times: &[i64]) {
 }
 
 /// Returns the offset and the timestamp of the record with the largest timestamp.
-// RENAME latest max_timestamp_record
-fn latest(fixture: &mut Fixture) -> Option<(i64, i64)> {
+fn max_timestamp_record(fixture: &mut Fixture) -> Option<(i64, i64)> {
     let found = fixture.log().offset_of_max_timestamp().unwrap();
     found.map(|found| (found.offset.0, found.timestamp.0))
 }
@@ -41,10 +40,10 @@ fn max_timestamp_lookup_ignores_deleted_records() {
         (6, Some((6, 15))),
         (7, None),
     ];
-    for (start, wanted) in after {
+    for (start, expected) in after {
         let now = fixture.now;
         fixture.log().advance_log_start(Offset(start), now).unwrap();
-        assert_eq!(latest(&mut fixture), wanted, "from {start}");
+        assert_eq!(max_timestamp_record(&mut fixture), expected, "from {start}");
     }
 }
 
@@ -107,4 +106,3 @@ fn timestamp_lookup_returns_first_matching_offset() {
         Offset(21)
     );
 }
-// RENAME all wanted expected

@@ -21,8 +21,8 @@ fn full_truncation_survives_crash() {
         fixture.flush();
         fixture.directory().write_checkpoints().unwrap();
         let now = fixture.now;
-        let restarted = fixture.log().truncate_fully_and_start_at(Offset(50), now);
-        restarted.unwrap();
+        let result = fixture.log().truncate_fully_and_start_at(Offset(50), now);
+        result.unwrap();
         if seed % 2 == 0 {
             fixture.append(3, &["new"]);
         }
@@ -36,11 +36,14 @@ fn full_truncation_survives_crash() {
         }
         fixture.open();
         assert_eq!(fixture.log().log_start_offset(), Offset(50), "{seed}");
-        let left = fixture.values();
-        assert!(left.iter().all(|(_, value)| value == "new"), "{left:?}");
+        let remaining = fixture.values();
+        assert!(
+            remaining.iter().all(|(_, value)| value == "new"),
+            "{remaining:?}"
+        );
         let epochs = fixture.log().epochs().unwrap().entries();
-        let known: Vec<_> = epochs.iter().map(|entry| entry.epoch.0).collect();
-        assert_eq!(known, vec![3; left.len()], "{seed}");
+        let actual: Vec<_> = epochs.iter().map(|entry| entry.epoch.0).collect();
+        assert_eq!(actual, vec![3; remaining.len()], "{seed}");
     }
 }
 
@@ -49,8 +52,8 @@ fn full_truncation_survives_crash() {
 fn empty_log_keeps_nonzero_start_offset_after_restart() {
     let mut fixture = Fixture::new(small_config());
     let now = fixture.now;
-    let restarted = fixture.log().truncate_fully_and_start_at(Offset(50), now);
-    restarted.unwrap();
+    let result = fixture.log().truncate_fully_and_start_at(Offset(50), now);
+    result.unwrap();
     fixture.crash_process();
     fixture.open();
     assert_eq!(log_range(&mut fixture), (Offset(50), Offset(50)));
@@ -62,8 +65,8 @@ fn truncation_below_log_start_survives_crash() {
     for is_checkpointed in [false, true] {
         let mut fixture = Fixture::new(small_config());
         let now = fixture.now;
-        let began = fixture.log().truncate_fully_and_start_at(Offset(50), now);
-        began.unwrap();
+        let result = fixture.log().truncate_fully_and_start_at(Offset(50), now);
+        result.unwrap();
         fixture.append(1, &["gone"]);
         fixture.flush();
         if is_checkpointed {
@@ -92,13 +95,13 @@ fn lost_empty_segment_is_recreated_at_log_start() {
     fill_with_pairs(&mut fixture, 3);
     fixture.flush();
     let now = fixture.now;
-    let restarted = fixture.log().truncate_fully_and_start_at(Offset(50), now);
-    restarted.unwrap();
+    let result = fixture.log().truncate_fully_and_start_at(Offset(50), now);
+    result.unwrap();
     fixture.crash_machine(&mut Rng::new(3));
-    let marks_the_place = segment_path(50, "log");
-    fixture.disk.remove_file(&marks_the_place).unwrap();
+    let empty_segment = segment_path(50, "log");
+    fixture.disk.remove_file(&empty_segment).unwrap();
     fixture.open();
-    assert!(fixture.disk.exists(&marks_the_place));
+    assert!(fixture.disk.exists(&empty_segment));
     assert_eq!(log_range(&mut fixture), (Offset(50), Offset(50)));
 }
 
@@ -123,8 +126,8 @@ fn checkpointed_high_watermark_never_exceeds_truncation_offset() {
         // The second start is a warm restart, which trusts the checkpoint left by the first.
         for _ in 0..2 {
             fixture.open();
-            let known = fixture.directory().checkpointed_high_watermark(&partition);
-            assert_eq!(known, Some(expected), "crashes {crashes}");
+            let actual = fixture.directory().checkpointed_high_watermark(&partition);
+            assert_eq!(actual, Some(expected), "crashes {crashes}");
             fill_with_pairs(&mut fixture, 10);
             fixture.crash_process();
         }
@@ -157,10 +160,10 @@ fn truncation_of_records_from_previous_run_is_flushed() {
         fixture.flush();
         fixture.crash_machine(&mut Rng::new(seed));
         fixture.open();
-        let (_, found) = log_range(&mut fixture);
+        let (_, recovered_end) = log_range(&mut fixture);
         let now = fixture.now;
         fixture.log().truncate_to(Offset(4), now).unwrap();
-        assert!(found > Offset(4), "{seed}");
+        assert!(recovered_end > Offset(4), "{seed}");
         fixture.crash_machine(&mut Rng::new(seed));
         fixture.open();
         assert_eq!(log_range(&mut fixture).1, Offset(4), "{seed}");
@@ -178,12 +181,12 @@ fn truncation_by_recovery_is_durable_after_flush() {
         fill_with_pairs(&mut fixture, 2 + usize::try_from(seed % 5).unwrap());
         fixture.crash_machine(&mut Rng::new(seed));
         fixture.open();
-        let left = log_range(&mut fixture);
+        let remaining = log_range(&mut fixture);
         fixture.flush();
         fixture.close_clean();
         fixture.crash_machine(&mut Rng::new(seed + 1000));
         fixture.open();
-        assert_eq!(log_range(&mut fixture), left, "{seed}");
+        assert_eq!(log_range(&mut fixture), remaining, "{seed}");
     }
 }
 
@@ -191,21 +194,23 @@ fn truncation_by_recovery_is_durable_after_flush() {
 /// can be repaired.
 #[test]
 fn truncation_across_unknown_corruption_leaves_repairable_log() {
-    let mut intact = filled(38);
+    let mut intact = flushed_log(38);
     let base = segment_bases(&intact).last().copied().unwrap();
     let path = segment_path(base, "log");
     let content = intact.disk.content(&path);
-    for (damaged_at, cut) in (0..9).flat_map(|at| (1..10).map(move |cut| (at, cut))) {
+    for (corrupt_batch, truncate_at) in
+        (0..9).flat_map(|at| (1..10).map(move |truncate_at| (at, truncate_at)))
+    {
         for is_closed in [false, true] {
-            let mut fixture = filled(38);
+            let mut fixture = flushed_log(38);
             if is_closed {
                 fixture.restart_clean();
             }
-            let mut damaged = content.clone();
-            damaged[145 * damaged_at..][..145].fill(0);
-            fixture.disk.set_content(&path, damaged);
-            let case = format!("{damaged_at} {cut} {is_closed}");
-            let end = Offset(base + 2 * cut);
+            let mut corrupted = content.clone();
+            corrupted[145 * corrupt_batch..][..145].fill(0);
+            fixture.disk.set_content(&path, corrupted);
+            let case = format!("{corrupt_batch} {truncate_at} {is_closed}");
+            let end = Offset(base + 2 * truncate_at);
             let now = fixture.now;
             fixture.log().truncate_to(end, now).expect(&case);
             assert_eq!(fixture.log().log_end_offset(), end, "{case}");
@@ -213,7 +218,7 @@ fn truncation_across_unknown_corruption_leaves_repairable_log() {
             fixture.append(7, &["after", "second"]);
             fixture.flush();
             scrub(&mut fixture, 700);
-            repair_with_widening(&mut fixture, &mut intact, (damaged_at, 0, 0));
+            repair_with_widening(&mut fixture, &mut intact, (corrupt_batch, 0, 0));
             let kept = usize::try_from(end.0).unwrap();
             assert_eq!(fixture.values()[..kept], intact.values()[..kept], "{case}");
             assert_eq!(fixture.values().len(), kept + 2, "{case}");
@@ -225,7 +230,7 @@ fn truncation_across_unknown_corruption_leaves_repairable_log() {
 /// have, and recovery would discard it as stale.
 #[test]
 fn truncation_to_log_start_also_removes_deleted_records() {
-    for (start, cut) in [(8, 8), (12, 12), (7, 8), (8, 9)] {
+    for (start, truncate_at) in [(8, 8), (12, 12), (7, 8), (8, 9)] {
         for is_crash in [false, true] {
             let mut fixture = Fixture::new(small_config());
             for _ in 0..6 {
@@ -235,9 +240,9 @@ fn truncation_to_log_start_also_removes_deleted_records() {
             fixture.directory().write_checkpoints().unwrap();
             let now = fixture.now;
             fixture.log().advance_log_start(Offset(start), now).unwrap();
-            fixture.log().truncate_to(Offset(cut), now).unwrap();
+            fixture.log().truncate_to(Offset(truncate_at), now).unwrap();
             let (from, end) = log_range(&mut fixture);
-            assert_eq!(from, Offset(start), "{start} {cut}");
+            assert_eq!(from, Offset(start), "{start} {truncate_at}");
             let later = if from == end { 1 } else { 3 };
             fixture.append(later, &["other", "second"]);
             fixture.append(later, &["other"]);
@@ -257,15 +262,14 @@ fn truncation_to_log_start_also_removes_deleted_records() {
                 log_range(&mut fixture),
                 fixture.log().epochs().unwrap().clone(),
             );
-            assert_eq!(after, before, "{start} {cut} {is_crash}");
+            assert_eq!(after, before, "{start} {truncate_at} {is_crash}");
         }
     }
 }
 
 /// Returns a log with ten flushed two-record batches in each of the epochs 4 and 6, and all
 /// checkpoints at the log end offset.
-// RENAME checkpointed checkpointed_log
-fn checkpointed() -> Fixture {
+fn checkpointed_log() -> Fixture {
     let mut fixture = Fixture::new(small_config());
     for epoch in [4, 6] {
         for _ in 0..10 {
@@ -288,7 +292,7 @@ fn truncation_on_full_disk_changes_nothing_and_can_be_retried() {
         .into_iter()
         .flat_map(|at| (0..80).map(move |space| (at, space)))
     {
-        let mut fixture = checkpointed();
+        let mut fixture = checkpointed_log();
         let (now, end) = (fixture.now, Offset(offset / 2 * 2));
         let case = format!("offset {offset}, {space} bytes of space");
         fixture.disk.limit_space(Some(space));
@@ -318,7 +322,7 @@ fn truncation_on_full_disk_changes_nothing_and_can_be_retried() {
 #[test]
 fn log_recreated_on_full_disk_inherits_no_checkpoint() {
     for space in 0..20 {
-        let mut fixture = checkpointed();
+        let mut fixture = checkpointed_log();
         let now = fixture.now;
         fixture.log().delete(now.instant).unwrap();
         fixture.disk.limit_space(Some(space));
@@ -361,12 +365,3 @@ fn truncation_removes_whole_batches_and_their_epochs() {
         assert_eq!(fixture.values().len() as i64, end + 1);
     }
 }
-// RENAME all known actual
-// RENAME all marks_the_place empty_segment
-// RENAME all damaged corrupted
-// RENAME all damaged_at corrupt_batch
-// RENAME all cut truncate_at
-// RENAME all began result
-// RENAME all restarted result
-// RENAME all left remaining
-// RENAME all found recovered_end

@@ -9,14 +9,13 @@ use crate::root;
 
 use super::release::{Release, VERSION, copy, write};
 
-// RENAME SETTINGS CONFIG_PATH
-const SETTINGS: &str = "etc/highwater/server.properties";
+const CONFIG_PATH: &str = "etc/highwater/server.properties";
 const SCRIPTS: [&str; 3] = ["postinst", "prerm", "postrm"];
 
 /// Release files and their installation paths.
 const INSTALL_PATHS: [(&str, &str); 9] = [
     ("highwater", "usr/bin/highwater"),
-    ("server.properties", SETTINGS),
+    ("server.properties", CONFIG_PATH),
     (
         "highwater.service",
         "usr/lib/systemd/system/highwater.service",
@@ -43,23 +42,22 @@ const INSTALL_PATHS: [(&str, &str); 9] = [
 
 impl Release {
     /// Builds the package and returns its path.
-    // RENAME deb build_deb
-    pub(super) fn deb(&self) -> Result<PathBuf, String> {
-        let tree = self.packages().join("deb");
+    pub(super) fn build_deb(&self) -> Result<PathBuf, String> {
+        let tree = self.packages_dir().join("deb");
         drop(fs::remove_dir_all(&tree));
         for (from, to) in INSTALL_PATHS {
             copy(&self.dir.join(from), &tree.join(to))?;
         }
         let pages = tree.join("usr/share/man/man1");
-        for page in files(&self.dir.join("man"))? {
+        for page in list_files(&self.dir.join("man"))? {
             copy(&page, &pages.join(page.file_name().unwrap_or_default()))?;
         }
-        run(Run::new("gzip").args(["-9n"]).args(files(&pages)?))?;
+        run(Run::new("gzip").args(["-9n"]).args(list_files(&pages)?))?;
         let architecture = run(Run::new("dpkg").args(["--print-architecture"]))?;
         let architecture = architecture.trim();
-        let control = control(architecture, &tree)?;
+        let control = render_control_file(architecture, &tree)?;
         write(&tree.join("DEBIAN/control"), &control)?;
-        write(&tree.join("DEBIAN/conffiles"), &format!("/{SETTINGS}\n"))?;
+        write(&tree.join("DEBIAN/conffiles"), &format!("/{CONFIG_PATH}\n"))?;
         for script in SCRIPTS {
             let to = tree.join("DEBIAN").join(script);
             copy(&root().join("packaging").join(script), &to)?;
@@ -67,7 +65,7 @@ impl Release {
             fs::set_permissions(&to, executable).map_err(|error| error.to_string())?;
         }
         let package = format!("highwater_{VERSION}_{architecture}.deb");
-        let package = self.packages().join(package);
+        let package = self.packages_dir().join(package);
         let build = ["--root-owner-group", "-Zxz", "--build"];
         run(Run::new("dpkg-deb").args(build).args([&tree, &package]))?;
         fs::remove_dir_all(&tree).map_err(|error| error.to_string())?;
@@ -75,10 +73,10 @@ impl Release {
     }
 }
 
-// RENAME control render_control_file
-fn control(architecture: &str, tree: &Path) -> Result<String, String> {
+fn render_control_file(architecture: &str, tree: &Path) -> Result<String, String> {
     let binary = fs::read(tree.join("usr/bin/highwater")).map_err(|error| error.to_string())?;
-    let glibc = glibc(&binary).ok_or("the binary does not name the glibc that it needs")?;
+    let glibc =
+        newest_glibc_version(&binary).ok_or("the binary does not name the glibc that it needs")?;
     let size = run(Run::new("du").args(["-sk"]).args([tree]))?;
     let size = size.split_whitespace().next().unwrap_or("0");
     Ok(format!(
@@ -91,8 +89,7 @@ fn control(architecture: &str, tree: &Path) -> Result<String, String> {
 }
 
 /// Returns the newest glibc symbol version that `binary` references.
-// RENAME glibc newest_glibc_version
-fn glibc(binary: &[u8]) -> Option<String> {
+fn newest_glibc_version(binary: &[u8]) -> Option<String> {
     let prefix = b"\0GLIBC_2.";
     let after = binary.windows(prefix.len()).enumerate();
     let after = after.filter(|(_, bytes)| bytes == prefix);
@@ -108,9 +105,8 @@ fn glibc(binary: &[u8]) -> Option<String> {
     minor.max().map(|minor| format!("2.{minor}"))
 }
 
-// RENAME files list_files
-fn files(folder: &Path) -> Result<Vec<PathBuf>, String> {
-    let listed = fs::read_dir(folder).map_err(|error| format!("{}: {error}", folder.display()))?;
+fn list_files(dir: &Path) -> Result<Vec<PathBuf>, String> {
+    let listed = fs::read_dir(dir).map_err(|error| format!("{}: {error}", dir.display()))?;
     Ok(listed.flatten().map(|entry| entry.path()).collect())
 }
 
@@ -127,8 +123,7 @@ mod tests {
     #[test]
     fn newest_glibc_version_is_required() {
         let binary = b"x\0GLIBC_2.9\0GLIBC_2.34\0GLIBC_2.2.5\0GLIBC_PRIVATE\0";
-        assert_eq!(glibc(binary).as_deref(), Some("2.34"));
-        assert_eq!(glibc(b"static"), None);
+        assert_eq!(newest_glibc_version(binary).as_deref(), Some("2.34"));
+        assert_eq!(newest_glibc_version(b"static"), None);
     }
 }
-// RENAME all folder dir

@@ -12,8 +12,7 @@ use crate::steps::cargo;
 const LICENCE_FILE_PREFIXES: [&str; 4] = ["LICENSE", "LICENCE", "COPYRIGHT", "NOTICE"];
 
 /// Returns a list of the crates and their licences, followed by each distinct licence text.
-// RENAME text render_licences
-pub(super) fn text() -> Result<String, String> {
+pub(super) fn render_licences() -> Result<String, String> {
     let host = format!("{}-unknown-linux-gnu", std::env::consts::ARCH);
     let metadata = cargo(&[
         "metadata",
@@ -23,7 +22,7 @@ pub(super) fn text() -> Result<String, String> {
         &host,
     ])?;
     let metadata: Value = serde_json::from_str(&metadata).map_err(|error| error.to_string())?;
-    let linked = linked(&metadata);
+    let linked = linked_packages(&metadata);
     let packages = metadata["packages"].as_array().into_iter().flatten();
     let mut list = String::from("Highwater contains the following libraries.\n\n");
     let mut texts: BTreeMap<String, Vec<String>> = BTreeMap::new();
@@ -37,8 +36,8 @@ pub(super) fn text() -> Result<String, String> {
             return Err(format!("{name} has no licence"));
         }
         let _ = writeln!(list, "{name}: {licence}");
-        let folder = Path::new(field("manifest_path")).parent();
-        for file in licence_files(folder.ok_or("a crate without a directory")?) {
+        let dir = Path::new(field("manifest_path")).parent();
+        for file in licence_files(dir.ok_or("a crate without a directory")?) {
             let text = fs::read(&file).map_err(|error| format!("{}: {error}", file.display()))?;
             let text = String::from_utf8_lossy(&text).trim().to_owned();
             let users = texts.entry(text).or_default();
@@ -60,8 +59,7 @@ pub(super) fn text() -> Result<String, String> {
 
 /// Returns the IDs of the packages that `highwater` depends on, excluding build and dev
 /// dependencies.
-// RENAME linked linked_packages
-fn linked(metadata: &Value) -> BTreeSet<&str> {
+fn linked_packages(metadata: &Value) -> BTreeSet<&str> {
     let nodes = metadata["resolve"]["nodes"].as_array();
     let nodes = nodes.into_iter().flatten();
     let nodes: BTreeMap<&str, &Value> = nodes
@@ -69,9 +67,9 @@ fn linked(metadata: &Value) -> BTreeSet<&str> {
         .collect();
     let packages = metadata["packages"].as_array().into_iter().flatten();
     let product = packages.filter(|package| package["name"] == "highwater");
-    let mut waiting: Vec<&str> = product.filter_map(|it| it["id"].as_str()).collect();
+    let mut pending: Vec<&str> = product.filter_map(|it| it["id"].as_str()).collect();
     let mut linked = BTreeSet::new();
-    while let Some(id) = waiting.pop() {
+    while let Some(id) = pending.pop() {
         if !linked.insert(id) {
             continue;
         }
@@ -79,7 +77,7 @@ fn linked(metadata: &Value) -> BTreeSet<&str> {
         for dependency in dependencies.into_iter().flatten() {
             let mut kinds = dependency["dep_kinds"].as_array().into_iter().flatten();
             if kinds.any(|kind| kind["kind"].is_null()) {
-                waiting.extend(dependency["pkg"].as_str());
+                pending.extend(dependency["pkg"].as_str());
             }
         }
     }
@@ -87,26 +85,23 @@ fn linked(metadata: &Value) -> BTreeSet<&str> {
 }
 
 /// Returns a crate's licence files, including those of vendored code.
-fn licence_files(folder: &Path) -> Vec<PathBuf> {
-    let mut found = Vec::new();
-    let mut waiting = vec![folder.to_owned()];
-    while let Some(folder) = waiting.pop() {
-        for entry in fs::read_dir(folder).into_iter().flatten().flatten() {
+fn licence_files(dir: &Path) -> Vec<PathBuf> {
+    let mut files = Vec::new();
+    let mut pending = vec![dir.to_owned()];
+    while let Some(dir) = pending.pop() {
+        for entry in fs::read_dir(dir).into_iter().flatten().flatten() {
             let name = entry.file_name().to_string_lossy().to_uppercase();
             let path = entry.path();
             if path.is_dir() {
-                waiting.push(path);
+                pending.push(path);
             } else if LICENCE_FILE_PREFIXES
                 .iter()
                 .any(|word| name.starts_with(word))
             {
-                found.push(path);
+                files.push(path);
             }
         }
     }
-    found.sort();
-    found
+    files.sort();
+    files
 }
-// RENAME all waiting pending
-// RENAME all found files
-// RENAME all folder dir

@@ -15,16 +15,14 @@ use release::Release;
 
 /// Maximum size of the binary that `cargo install` builds. With debug information it would be 100
 /// MB.
-// RENAME BYTES_MAX BINARY_BYTES_MAX
-const BYTES_MAX: u64 = 16_000_000;
+const BINARY_BYTES_MAX: u64 = 16_000_000;
 
-// RENAME INSTALL INSTALL_CHECK_NAME
-const INSTALL: &str = "cargo install --git";
+const INSTALL_CHECK_NAME: &str = "cargo install --git";
 
 /// Builds the packages.
 pub(super) fn build() -> Result<(), String> {
     let release = Release::build()?;
-    for file in [release.archive()?, release.deb()?] {
+    for file in [release.build_archive()?, release.build_deb()?] {
         let file_size = fs::metadata(&file).map_err(|error| error.to_string())?;
         println!("{} ({} KB)", file.display(), file_size.len() / 1000);
     }
@@ -37,15 +35,15 @@ pub(super) fn run(only: &[String]) -> Result<(), String> {
         |name: &str| only.is_empty() || only.iter().any(|word| name.contains(word.as_str()));
     let release = Release::build()?;
     let packages = Packages {
-        debian: release.deb()?,
-        dir: release.packages().to_owned(),
+        debian: release.build_deb()?,
+        dir: release.packages_dir().to_owned(),
     };
     let mut steps = Steps::default();
     for (name, check) in CHECKS.iter().filter(|(name, _)| is_wanted(name)) {
         steps.step(name, || check(&packages));
     }
-    if is_wanted(INSTALL) {
-        steps.step(INSTALL, install);
+    if is_wanted(INSTALL_CHECK_NAME) {
+        steps.step(INSTALL_CHECK_NAME, install);
     }
     steps.result()
 }
@@ -53,8 +51,8 @@ pub(super) fn run(only: &[String]) -> Result<(), String> {
 /// Installs the last commit of this repository.
 fn install() -> Result<(), String> {
     let repository = format!("file://{}", root().display());
-    let folder = target().join("install");
-    let (to, target) = (folder.display().to_string(), target().display().to_string());
+    let dir = target().join("install");
+    let (to, target) = (dir.display().to_string(), target().display().to_string());
     let arguments = [
         "install",
         "--locked",
@@ -65,13 +63,12 @@ fn install() -> Result<(), String> {
         "highwater",
     ];
     cargo_with(&arguments, &[("CARGO_TARGET_DIR", &target)])?;
-    let binary = fs::metadata(folder.join("bin/highwater")).map_err(|error| error.to_string())?;
-    fs::remove_dir_all(&folder).map_err(|error| error.to_string())?;
+    let binary = fs::metadata(dir.join("bin/highwater")).map_err(|error| error.to_string())?;
+    fs::remove_dir_all(&dir).map_err(|error| error.to_string())?;
     match binary.len() {
-        0..=BYTES_MAX => Ok(()),
+        0..=BINARY_BYTES_MAX => Ok(()),
         bytes => Err(format!(
-            "the binary has {bytes} bytes, more than {BYTES_MAX}"
+            "the binary has {bytes} bytes, more than {BINARY_BYTES_MAX}"
         )),
     }
 }
-// RENAME all folder dir

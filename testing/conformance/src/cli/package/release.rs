@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use crate::harness::brokers::{Kind, released};
+use crate::harness::brokers::{BrokerKind, highwater_release};
 use crate::harness::process::{Output, Run};
 use crate::{root, target};
 
@@ -21,14 +21,14 @@ pub(super) struct Release {
 impl Release {
     /// Builds the binary and collects the release files in an empty directory.
     pub(super) fn build() -> Result<Self, String> {
-        let Kind::Highwater(binary) = released()? else {
+        let BrokerKind::Highwater(binary) = highwater_release()? else {
             return Err("not a Highwater binary".to_owned());
         };
         let packages = target().join("package");
         drop(fs::remove_dir_all(&packages));
         let name = format!("highwater-{VERSION}-linux-{}", std::env::consts::ARCH);
-        let folder = packages.join(name);
-        copy(&binary, &folder.join("highwater"))?;
+        let dir = packages.join(name);
+        copy(&binary, &dir.join("highwater"))?;
         for file in [
             "LICENSE",
             "NOTICE",
@@ -36,37 +36,38 @@ impl Release {
             "packaging/highwater.service",
         ] {
             let name = Path::new(file).file_name().unwrap_or_default();
-            copy(&root().join(file), &folder.join(name))?;
+            copy(&root().join(file), &dir.join(name))?;
         }
-        write(&folder.join("THIRD-PARTY-LICENSES"), &licences::text()?)?;
+        write(
+            &dir.join("THIRD-PARTY-LICENSES"),
+            &licences::render_licences()?,
+        )?;
         let docs = |arguments: &[&str]| {
             let run = Run::new(&binary).args(["docs"]).args(arguments);
             run.output().and_then(Output::success)
         };
-        docs(&["man", &folder.join("man").display().to_string()])?;
+        docs(&["man", &dir.join("man").display().to_string()])?;
         for shell in SHELLS {
             let script = docs(&["completions", shell])?.text();
-            write(&folder.join("completions").join(shell), &script)?;
+            write(&dir.join("completions").join(shell), &script)?;
         }
-        Ok(Self { dir: folder })
+        Ok(Self { dir })
     }
 
     /// Creates a `tar.gz` archive and returns its path.
-    // RENAME archive build_archive
-    pub(super) fn archive(&self) -> Result<PathBuf, String> {
+    pub(super) fn build_archive(&self) -> Result<PathBuf, String> {
         let archive = self.dir.with_added_extension("tar.gz");
         let name = self.dir.file_name().unwrap_or_default();
         let run = Run::new("tar")
             .args(["--sort=name", "--owner=0", "--group=0", "--numeric-owner"])
-            .args(["-C".as_ref(), self.packages().as_os_str()])
+            .args(["-C".as_ref(), self.packages_dir().as_os_str()])
             .args(["-czf".as_ref(), archive.as_os_str(), name]);
         run.output().and_then(Output::success)?;
         Ok(archive)
     }
 
     /// Returns the output directory for packages.
-    // RENAME packages packages_dir
-    pub(super) fn packages(&self) -> &Path {
+    pub(super) fn packages_dir(&self) -> &Path {
         self.dir.parent().unwrap_or(&self.dir)
     }
 }
@@ -83,7 +84,6 @@ pub(super) fn write(path: &Path, text: &str) -> Result<(), String> {
 }
 
 fn create_parent_dir(path: &Path) -> Result<(), String> {
-    let folder = path.parent().unwrap_or(path);
-    fs::create_dir_all(folder).map_err(|error| format!("{}: {error}", folder.display()))
+    let dir = path.parent().unwrap_or(path);
+    fs::create_dir_all(dir).map_err(|error| format!("{}: {error}", dir.display()))
 }
-// RENAME all folder dir

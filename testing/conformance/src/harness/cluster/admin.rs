@@ -32,7 +32,7 @@ use super::until;
 use super::views::{NewTopic, PartitionView, QuorumView, TopicView};
 use crate::Failure;
 use crate::clients::wire::Connection;
-use crate::harness::brokers::Kind;
+use crate::harness::brokers::BrokerKind;
 
 /// Timeout for one response, after which the next broker is tried. This skips paused brokers.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(5);
@@ -41,10 +41,8 @@ const CONTROLLER_TIMEOUT_MS: i32 = 15_000;
 /// Timeout for a change to propagate to the brokers.
 const PROPAGATION_TIMEOUT: Duration = Duration::from_secs(30);
 /// Config resource types.
-// RENAME TOPIC TOPIC_RESOURCE
-const TOPIC: i8 = 2;
-// RENAME BROKER BROKER_RESOURCE
-const BROKER: i8 = 4;
+const TOPIC_RESOURCE: i8 = 2;
+const BROKER_RESOURCE: i8 = 4;
 
 /// An admin client that tries its brokers in turn until one responds.
 #[derive(Debug)]
@@ -68,7 +66,7 @@ impl Admin {
 
     /// Restricts the client to requests that `kind` supports.
     #[must_use]
-    pub fn for_kind(mut self, kind: &Kind) -> Self {
+    pub fn for_kind(mut self, kind: &BrokerKind) -> Self {
         self.is_kafka_3 = kind.is_kafka_3();
         self
     }
@@ -82,9 +80,9 @@ impl Admin {
 
     fn call<R: Request>(&self, version: i16, request: &R) -> Result<R::Response, Failure> {
         let count = self.addresses.len();
-        let mut complaint = "no broker is running".to_owned();
-        for turn in 0..count {
-            let at = (self.first.get() + turn) % count;
+        let mut last_error = "no broker is running".to_owned();
+        for attempt in 0..count {
+            let at = (self.first.get() + attempt) % count;
             let Some(address) = self.addresses.get(at) else {
                 continue;
             };
@@ -95,10 +93,10 @@ impl Admin {
                     self.first.set(at);
                     return Ok(response);
                 }
-                Err(why) => complaint = why,
+                Err(reason) => last_error = reason,
             }
         }
-        Err(complaint)
+        Err(last_error)
     }
 
     /// Returns the IDs of the unfenced brokers.
@@ -136,26 +134,28 @@ impl Admin {
         let controller = brokers.find(|broker| broker.broker_id == id);
         let controller = controller.ok_or("no controller is active")?;
         let address = format!("{}:{}", controller.host.as_str(), controller.port);
-        let place = self.addresses.iter().position(|known| *known == address);
+        let index = self
+            .addresses
+            .iter()
+            .position(|candidate| *candidate == address);
         self.first
-            .set(place.ok_or("the controller is not among the client's brokers")?);
+            .set(index.ok_or("the controller is not among the client's brokers")?);
         Ok(())
     }
 
     /// Returns the quorum state from the first node that knows an active controller.
     pub fn quorum(&self) -> Result<QuorumView, Failure> {
-        let mut complaint = "no node is running".to_owned();
+        let mut last_error = "no node is running".to_owned();
         for address in &self.addresses {
-            match Self::of(vec![address.clone()]).quorum_of_one() {
+            match Self::of(vec![address.clone()]).describe_quorum() {
                 Ok(view) => return Ok(view),
-                Err(why) => complaint = why,
+                Err(reason) => last_error = reason,
             }
         }
-        Err(complaint)
+        Err(last_error)
     }
 
-    // RENAME quorum_of_one describe_quorum
-    fn quorum_of_one(&self) -> Result<QuorumView, Failure> {
+    fn describe_quorum(&self) -> Result<QuorumView, Failure> {
         let request = DescribeQuorumRequest {
             topics: vec![TopicData {
                 topic_name: text("__cluster_metadata"),
@@ -200,16 +200,16 @@ impl Admin {
             .next()
             .ok_or("no topic is described")?;
         check_error_code(topic.error_code)?;
-        let partitions = topic.partitions.into_iter().map(|found| {
-            let mut isr = found.isr_nodes;
+        let partitions = topic.partitions.into_iter().map(|entry| {
+            let mut isr = entry.isr_nodes;
             isr.sort_unstable();
             PartitionView {
-                partition: found.partition_index,
-                leader: found.leader_id,
-                leader_epoch: found.leader_epoch,
-                replicas: found.replica_nodes,
+                partition: entry.partition_index,
+                leader: entry.leader_id,
+                leader_epoch: entry.leader_epoch,
+                replicas: entry.replica_nodes,
                 isr,
-                elr: found.eligible_leader_replicas.unwrap_or_default(),
+                elr: entry.eligible_leader_replicas.unwrap_or_default(),
             }
         });
         Ok(TopicView {
@@ -238,14 +238,14 @@ impl Admin {
         let mut partitions: Vec<_> = topic
             .partitions
             .into_iter()
-            .map(|found| {
-                let mut isr = found.isr_nodes;
+            .map(|entry| {
+                let mut isr = entry.isr_nodes;
                 isr.sort_unstable();
                 PartitionView {
-                    partition: found.partition_index,
-                    leader: found.leader_id,
-                    leader_epoch: found.leader_epoch,
-                    replicas: found.replica_nodes,
+                    partition: entry.partition_index,
+                    leader: entry.leader_id,
+                    leader_epoch: entry.leader_epoch,
+                    replicas: entry.replica_nodes,
                     isr,
                     elr: Vec::new(),
                 }
@@ -279,21 +279,20 @@ impl Admin {
     }
 
     /// Waits until the first partition of a topic satisfies a predicate.
-    // RENAME local found result
     pub fn until_partition(
         &self,
         topic: &str,
-        limit: Duration,
-        what: &str,
-        wanted: impl Fn(&PartitionView) -> bool,
+        timeout: Duration,
+        description: &str,
+        predicate: impl Fn(&PartitionView) -> bool,
     ) -> Result<PartitionView, Failure> {
         let mut last = String::new();
-        let found = until(limit, what, || {
+        let result = until(timeout, description, || {
             let view = self.partition(topic)?;
             last = format!("{view:?}");
-            Ok(wanted(&view).then_some(view))
+            Ok(predicate(&view).then_some(view))
         });
-        found.map_err(|why| format!("{why}; last seen {last}"))
+        result.map_err(|reason| format!("{reason}; last seen {last}"))
     }
 
     /// Creates a topic and waits until every broker of this client reports a leader for each
@@ -304,55 +303,56 @@ impl Admin {
             timeout_ms: CONTROLLER_TIMEOUT_MS,
             validate_only: false,
         };
-        let ask = || -> Result<_, Failure> {
+        let try_create = || -> Result<_, Failure> {
             self.prefer_controller()?;
             let response = self.call(7, &request)?;
             // Kafka 3 may report a stale controller.
-            let is_elsewhere = response.topics.iter().any(|topic| {
+            let wrong_controller = response.topics.iter().any(|topic| {
                 self.is_kafka_3 && topic.error_code == ErrorCode::NotController.code()
             });
-            Ok((!is_elsewhere).then_some(response))
+            Ok((!wrong_controller).then_some(response))
         };
-        let response = match ask()? {
+        let response = match try_create()? {
             Some(response) => response,
-            None => until(PROPAGATION_TIMEOUT, "a controller creates the topic", ask)?,
+            None => until(
+                PROPAGATION_TIMEOUT,
+                "a controller creates the topic",
+                try_create,
+            )?,
         };
-        for made in &response.topics {
-            check_error(made.error_code, made.error_message.as_ref())?;
+        for result in &response.topics {
+            check_error(result.error_code, result.error_message.as_ref())?;
         }
         for address in &self.addresses {
             let one = self.for_broker(address);
             until(PROPAGATION_TIMEOUT, "the new topic has leaders", || {
-                let seen = one.topic(topic.name())?.partitions;
-                let led = seen
+                let partitions = one.topic(topic.name())?.partitions;
+                let with_leader = partitions
                     .iter()
                     .filter(|partition| partition.leader >= 0)
                     .count();
-                Ok((led == topic.partition_count()).then_some(()))
+                Ok((with_leader == topic.partition_count()).then_some(()))
             })?;
         }
         Ok(())
     }
 
     /// Sets a topic config.
-    // RENAME set_topic set_topic_config
-    pub fn set_topic(&self, topic: &str, name: &str, value: &str) -> Result<(), Failure> {
-        self.set(TOPIC, topic, name, value)
+    pub fn set_topic_config(&self, topic: &str, name: &str, value: &str) -> Result<(), Failure> {
+        self.set_config(TOPIC_RESOURCE, topic, name, value)
     }
 
     /// Sets a cluster-wide broker config.
-    // RENAME set_cluster set_cluster_config
-    pub fn set_cluster(&self, name: &str, value: &str) -> Result<(), Failure> {
-        self.set(BROKER, "", name, value)
+    pub fn set_cluster_config(&self, name: &str, value: &str) -> Result<(), Failure> {
+        self.set_config(BROKER_RESOURCE, "", name, value)
     }
 
     /// Sets a config of one broker.
-    // RENAME set_broker set_broker_config
-    pub fn set_broker(&self, broker: i32, name: &str, value: &str) -> Result<(), Failure> {
+    pub fn set_broker_config(&self, broker: i32, name: &str, value: &str) -> Result<(), Failure> {
         let address = self.addresses.get(usize::try_from(broker).unwrap_or(0));
         let address = address.ok_or("there is no such broker")?;
         self.for_broker(address)
-            .set(BROKER, &broker.to_string(), name, value)
+            .set_config(BROKER_RESOURCE, &broker.to_string(), name, value)
     }
 
     pub fn delete(&self, topic: &str) -> Result<(), Failure> {
@@ -372,8 +372,7 @@ impl Admin {
     }
 
     /// Allocates a producer ID, retrying until the broker has one.
-    // RENAME producer_id allocate_producer_id
-    pub fn producer_id(&self) -> Result<i64, Failure> {
+    pub fn allocate_producer_id(&self) -> Result<i64, Failure> {
         let request = InitProducerIdRequest {
             transactional_id: None,
             transaction_timeout_ms: i32::MAX,
@@ -388,8 +387,7 @@ impl Admin {
         })
     }
 
-    // RENAME set set_config
-    fn set(&self, kind: i8, resource: &str, name: &str, value: &str) -> Result<(), Failure> {
+    fn set_config(&self, kind: i8, resource: &str, name: &str, value: &str) -> Result<(), Failure> {
         let config = AlterableConfig {
             name: text(name),
             config_operation: 0,
@@ -488,8 +486,8 @@ impl Admin {
             validate_only: false,
         };
         let response = self.call(3, &request)?;
-        for grown in &response.results {
-            check_error(grown.error_code, grown.error_message.as_ref())?;
+        for result in &response.results {
+            check_error(result.error_code, result.error_message.as_ref())?;
         }
         Ok(())
     }
@@ -502,12 +500,12 @@ impl Admin {
         };
         until(PROPAGATION_TIMEOUT, "a coordinator", || {
             let response = self.call(4, &request)?;
-            let found = response
+            let entry = response
                 .coordinators
                 .first()
                 .ok_or("no coordinator is named")?;
-            check_error_code(found.error_code)?;
-            Ok(Some(found.node_id))
+            check_error_code(entry.error_code)?;
+            Ok(Some(entry.node_id))
         })
     }
 
@@ -526,13 +524,13 @@ impl Admin {
             ..ListOffsetsRequest::default()
         };
         let response = self.call(7, &request)?;
-        let found = response
+        let entry = response
             .topics
             .first()
             .and_then(|topic| topic.partitions.first());
-        let found = found.ok_or("no offset is listed")?;
-        check_error_code(found.error_code)?;
-        Ok(found.offset)
+        let entry = entry.ok_or("no offset is listed")?;
+        check_error_code(entry.error_code)?;
+        Ok(entry.offset)
     }
 }
 
@@ -553,18 +551,3 @@ fn check_error(code: i16, message: Option<&Text>) -> Result<(), Failure> {
         .unwrap_or_default();
     Err(format!("error {code}{message}"))
 }
-// RENAME all complaint last_error
-// RENAME all place index
-// RENAME all known candidate
-// RENAME all what description
-// RENAME all wanted predicate
-// RENAME all ask try_create
-// RENAME all is_elsewhere wrong_controller
-// RENAME all made result
-// RENAME all led with_leader
-// RENAME all seen partitions
-// RENAME all found entry
-// RENAME all turn attempt
-// RENAME all limit timeout
-// RENAME all grown result
-// RENAME all why reason

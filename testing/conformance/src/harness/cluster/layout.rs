@@ -108,8 +108,7 @@ impl Layout {
 
     /// Adds a line to every node's `server.properties`.
     #[must_use]
-    // RENAME with with_setting
-    pub fn with(mut self, line: &str) -> Self {
+    pub fn with_setting(mut self, line: &str) -> Self {
         self.settings.push(line.to_owned());
         self
     }

@@ -16,7 +16,7 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
-use crate::harness::brokers::{Kind, free_address};
+use crate::harness::brokers::{BrokerKind, free_address};
 use crate::harness::process::Run;
 use crate::tools::{ZookeeperServers, zookeeper};
 use crate::{Failure, target};
@@ -41,7 +41,7 @@ const CLUSTER_ID: &str = "aGlnaHdhdGVyLXRlc3RzMw";
 /// A test cluster. Dropping it kills the nodes and deletes their directories.
 #[derive(Debug)]
 pub struct Cluster {
-    kind: Kind,
+    kind: BrokerKind,
     dir: PathBuf,
     keep: bool,
     nodes: Vec<Node>,
@@ -53,7 +53,7 @@ pub struct Cluster {
 impl Cluster {
     /// Prepares and starts all nodes, and waits until all brokers are serving and a controller is
     /// active.
-    pub fn start(kind: &Kind, layout: &Layout) -> Result<Self, Failure> {
+    pub fn start(kind: &BrokerKind, layout: &Layout) -> Result<Self, Failure> {
         let mut cluster = Self::prepare(kind, layout)?;
         cluster.launch()?;
         Ok(cluster)
@@ -69,13 +69,13 @@ impl Cluster {
 
     /// Creates the node directories and configuration, and starts ZooKeeper if the layout needs it.
     /// Does not start the nodes.
-    pub fn prepare(kind: &Kind, layout: &Layout) -> Result<Self, Failure> {
+    pub fn prepare(kind: &BrokerKind, layout: &Layout) -> Result<Self, Failure> {
         static NUMBER: AtomicUsize = AtomicUsize::new(0);
         let number = NUMBER.fetch_add(1, Ordering::Relaxed);
-        let folder = target()
+        let dir = target()
             .join("brokers")
             .join(format!("cluster-{}-{number}", std::process::id()));
-        std::fs::create_dir_all(&folder).map_err(|error| error.to_string())?;
+        std::fs::create_dir_all(&dir).map_err(|error| error.to_string())?;
         let separate = match layout.controllers {
             Controllers::Separate(count) => count,
             Controllers::Combined | Controllers::First(_) => 0,
@@ -87,7 +87,7 @@ impl Cluster {
         };
         let mut cluster = Self {
             kind: kind.clone(),
-            dir: folder,
+            dir,
             keep: false,
             nodes: Vec::new(),
             network,
@@ -105,61 +105,60 @@ impl Cluster {
             )?;
             cluster.zookeeper = Some(ensemble);
         }
-        let mut seats = Vec::new();
-        for place in 0..layout.brokers {
+        let mut specs = Vec::new();
+        for index in 0..layout.brokers {
             let is_controller = match layout.controllers {
                 Controllers::Combined => cluster.zookeeper.is_none(),
-                Controllers::First(count) => place < count,
+                Controllers::First(count) => index < count,
                 Controllers::Separate(_) => false,
             };
-            let id = layout.first_id + id_of(place);
-            seats.push(cluster.allocate_node(place, id, true, is_controller)?);
+            let id = layout.first_id + id_from_index(index);
+            specs.push(cluster.allocate_node(index, id, true, is_controller)?);
         }
-        for place in 0..separate {
-            let id = FIRST_CONTROLLER + id_of(place);
-            seats.push(cluster.allocate_node(layout.brokers + place, id, false, true)?);
+        for index in 0..separate {
+            let id = FIRST_CONTROLLER + id_from_index(index);
+            specs.push(cluster.allocate_node(layout.brokers + index, id, false, true)?);
         }
-        let hosts = seats
+        let hosts = specs
             .iter()
-            .filter_map(|seat| seat.client.or(seat.controller));
+            .filter_map(|spec| spec.client.or(spec.controller));
         let hosts = hosts.map(|address| address.ip().to_string()).collect();
-        let protection = layout.security.prepare(kind, &cluster.dir, hosts)?;
+        let security_settings = layout.security.prepare(kind, &cluster.dir, hosts)?;
         cluster
             .layout
             .settings
-            .extend(protection.lines().map(str::to_owned));
-        let store = cluster.store(&seats.iter().collect::<Vec<_>>());
-        for seat in seats {
-            cluster.add(seat, &store)?;
+            .extend(security_settings.lines().map(str::to_owned));
+        let store = cluster.store_setting(&specs.iter().collect::<Vec<_>>());
+        for spec in specs {
+            cluster.add_node(spec, &store)?;
         }
         Ok(cluster)
     }
 
     /// Returns the `server.properties` line that selects the metadata store.
-    // RENAME store store_setting
-    fn store(&self, seats: &[&NodeSpec]) -> String {
+    fn store_setting(&self, specs: &[&NodeSpec]) -> String {
         match &self.zookeeper {
             Some(ensemble) => format!("zookeeper.connect={}\n", ensemble.broker_connect()),
-            None => format!("controller.quorum.voters={}\n", voters(seats)),
+            None => format!("controller.quorum.voters={}\n", format_voters(specs)),
         }
     }
 
     /// Allocates the addresses of a new node.
     fn allocate_node(
         &self,
-        place: usize,
+        index: usize,
         id: i32,
         is_broker: bool,
         is_controller: bool,
     ) -> Result<NodeSpec, Failure> {
         let address = |port: u16| match &self.network {
-            Some(network) => Ok(SocketAddr::new(network.address(place), port)),
+            Some(network) => Ok(SocketAddr::new(network.address(index), port)),
             None => free_address(),
         };
         let is_secure = is_broker && self.layout.security != Security::Plaintext;
         Ok(NodeSpec {
             id,
-            index: place,
+            index,
             client: is_broker.then(|| address(CLIENT_PORT)).transpose()?,
             secure: is_secure.then(|| address(9094)).transpose()?,
             controller: is_controller.then(|| address(9093)).transpose()?,
@@ -168,12 +167,11 @@ impl Cluster {
     }
 
     /// Writes a node's configuration and formats its storage if necessary.
-    // RENAME add add_node
-    fn add(&mut self, seat: NodeSpec, store: &str) -> Result<(), Failure> {
-        let folder = self.dir.join(format!("node-{}", seat.id));
-        std::fs::create_dir_all(&folder).map_err(|error| error.to_string())?;
-        let data = folder.join("data").display().to_string();
-        let mut text = seat.settings(store, &data, self.layout.brokers);
+    fn add_node(&mut self, spec: NodeSpec, store: &str) -> Result<(), Failure> {
+        let dir = self.dir.join(format!("node-{}", spec.id));
+        std::fs::create_dir_all(&dir).map_err(|error| error.to_string())?;
+        let data = dir.join("data").display().to_string();
+        let mut text = spec.settings(store, &data, self.layout.brokers);
         for line in &self.layout.settings {
             text.push_str(line);
             text.push('\n');
@@ -181,8 +179,8 @@ impl Cluster {
         let namespace = self
             .network
             .as_ref()
-            .map(|network| network.namespace(seat.index));
-        let node = Node::new(self.kind.clone(), seat, folder, namespace);
+            .map(|network| network.namespace(spec.index));
+        let node = Node::new(self.kind.clone(), spec, dir, namespace);
         node.configure(&text)?;
         if self.zookeeper.is_none() {
             node.format(CLUSTER_ID, &self.layout.features)?;
@@ -198,38 +196,39 @@ impl Cluster {
             return Err("cannot add a broker to a networked cluster".to_owned());
         }
         let brokers = self.nodes.iter().filter(|node| node.is_broker()).count();
-        let id = self.layout.first_id + id_of(brokers);
-        let seats: Vec<&NodeSpec> = self.nodes.iter().map(Node::spec).collect();
-        let store = self.store(&seats);
-        let seat = self.allocate_node(self.nodes.len(), id, true, false)?;
-        self.add(seat, &store)?;
+        let id = self.layout.first_id + id_from_index(brokers);
+        let specs: Vec<&NodeSpec> = self.nodes.iter().map(Node::spec).collect();
+        let store = self.store_setting(&specs);
+        let spec = self.allocate_node(self.nodes.len(), id, true, false)?;
+        self.add_node(spec, &store)?;
         self.node(id)?.start()?;
         Ok(id)
     }
 
     /// Waits until every running broker sees all the others and a controller is active. Fails on
     /// timeout or if a node exits.
-    // RENAME local known sees_all_brokers
     pub fn wait_until_formed(&mut self) -> Result<(), Failure> {
         let brokers = self.running_brokers();
-        let end = Instant::now() + FORMATION_TIMEOUT;
+        let deadline = Instant::now() + FORMATION_TIMEOUT;
         loop {
             for node in &mut self.nodes {
                 node.check_not_exited()?;
             }
-            let known = |node: &&Node| {
+            let sees_all_brokers = |node: &&Node| {
                 let reported = Admin::of(vec![node.bootstrap()]).brokers();
-                reported.is_ok_and(|known| brokers.iter().all(|id| known.contains(id)))
+                reported.is_ok_and(|sees_all_brokers| {
+                    brokers.iter().all(|id| sees_all_brokers.contains(id))
+                })
             };
             let serving = self
                 .nodes
                 .iter()
                 .filter(|node| brokers.contains(&node.id()))
-                .all(|node| known(&node));
+                .all(|node| sees_all_brokers(&node));
             if serving && self.active_controller().is_ok() {
                 return Ok(());
             }
-            if Instant::now() > end {
+            if Instant::now() > deadline {
                 return Err(format!(
                     "{} cluster of {} brokers did not form: {}",
                     self.kind.name(),
@@ -257,7 +256,7 @@ impl Cluster {
 
     /// Switches all nodes to `kind` at their next start. They keep their directories and metadata
     /// store.
-    pub fn set_kind(&mut self, kind: &Kind) {
+    pub fn set_kind(&mut self, kind: &BrokerKind) {
         self.kind = kind.clone();
         for node in &mut self.nodes {
             node.set_kind(kind.clone());
@@ -270,7 +269,7 @@ impl Cluster {
     }
 
     #[must_use]
-    pub fn kind(&self) -> &Kind {
+    pub fn kind(&self) -> &BrokerKind {
         &self.kind
     }
 
@@ -333,21 +332,21 @@ impl Cluster {
     #[must_use]
     pub fn admin(&self) -> Admin {
         let running = self.running_brokers();
-        let there = self
+        let nodes = self
             .nodes
             .iter()
             .filter(|node| running.contains(&node.id()));
-        Admin::of(there.map(Node::bootstrap).collect()).for_kind(&self.kind)
+        Admin::of(nodes.map(Node::bootstrap).collect()).for_kind(&self.kind)
     }
 
     /// Returns a partition's high watermark, as reported by its leader.
     pub fn high_watermark(&self, topic: &str, partition: i32) -> Result<i64, Failure> {
         let view = self.admin().topic(topic)?;
-        let found = view
+        let partition_view = view
             .partitions
             .iter()
             .find(|view| view.partition == partition);
-        let leader = found.map_or(-1, |view| view.leader);
+        let leader = partition_view.map_or(-1, |view| view.leader);
         let node = self.nodes.iter().find(|node| node.id() == leader);
         let node = node.ok_or("there is no leader")?;
         Admin::of(vec![node.bootstrap()]).high_watermark(topic, partition)
@@ -384,8 +383,8 @@ impl Cluster {
 
     /// Drops all traffic to and from a node, including client traffic.
     pub fn isolate(&mut self, id: i32) -> Result<(), Failure> {
-        let place = self.node_index(id)?;
-        self.network()?.isolate(place)
+        let index = self.node_index(id)?;
+        self.network()?.isolate(index)
     }
 
     /// Drops a node's outgoing traffic to node `to`, or to all destinations if `to` is `None`.
@@ -397,8 +396,8 @@ impl Cluster {
 
     /// Drops all incoming traffic of a node. Outgoing traffic is unaffected.
     pub fn block_incoming(&mut self, id: i32) -> Result<(), Failure> {
-        let place = self.node_index(id)?;
-        self.network()?.block(None, Some(place))
+        let index = self.node_index(id)?;
+        self.network()?.block(None, Some(index))
     }
 
     /// Drops packets from node `from` to the client port of node `to`, which followers fetch from.
@@ -409,8 +408,8 @@ impl Cluster {
 
     /// Limits a node's incoming bandwidth until [`Cluster::heal`] is called.
     pub fn limit_bandwidth(&mut self, id: i32, kilobits_per_second: u32) -> Result<(), Failure> {
-        let place = self.node_index(id)?;
-        self.network()?.limit_bandwidth(place, kilobits_per_second)
+        let index = self.node_index(id)?;
+        self.network()?.limit_bandwidth(index, kilobits_per_second)
     }
 
     /// Removes all network partitions and bandwidth limits.
@@ -463,13 +462,13 @@ pub(crate) struct NodeSpec {
 impl NodeSpec {
     /// Returns the base configuration, which is the same for both products.
     fn settings(&self, store: &str, data: &str, brokers: usize) -> String {
-        let named = |name: &str, address: Option<SocketAddr>| {
+        let listener = |name: &str, address: Option<SocketAddr>| {
             address.map(|address| (name.to_owned(), address))
         };
         let listeners: Vec<(String, SocketAddr)> = [
-            named("PLAINTEXT", self.client),
-            named(security::LISTENER, self.secure),
-            named("CONTROLLER", self.controller),
+            listener("PLAINTEXT", self.client),
+            listener(security::LISTENER, self.secure),
+            listener("CONTROLLER", self.controller),
         ]
         .into_iter()
         .flatten()
@@ -484,7 +483,7 @@ impl NodeSpec {
             (None, _) => "controller",
         };
         let id = self.id;
-        let who = match store.starts_with("zookeeper.") {
+        let identity = match store.starts_with("zookeeper.") {
             true => format!("broker.id={id}\n"),
             false => format!(
                 "process.roles={roles}\n\
@@ -493,19 +492,19 @@ impl NodeSpec {
                  listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT\n"
             ),
         };
-        let copies = brokers.min(3);
+        let replication_factor = brokers.min(3);
         let mut text = String::new();
         let _ = write!(
             text,
-            "{who}{store}listeners={}\n\
+            "{identity}{store}listeners={}\n\
              log.dirs={data}\n\
              num.partitions=4\n\
-             default.replication.factor={copies}\n\
-             offsets.topic.replication.factor={copies}\n\
+             default.replication.factor={replication_factor}\n\
+             offsets.topic.replication.factor={replication_factor}\n\
              offsets.topic.num.partitions=4\n\
-             transaction.state.log.replication.factor={copies}\n\
+             transaction.state.log.replication.factor={replication_factor}\n\
              transaction.state.log.num.partitions=4\n\
-             share.coordinator.state.topic.replication.factor={copies}\n\
+             share.coordinator.state.topic.replication.factor={replication_factor}\n\
              share.coordinator.state.topic.min.isr=1\n\
              group.initial.rebalance.delay.ms=100\n",
             listed.join(","),
@@ -514,27 +513,14 @@ impl NodeSpec {
     }
 }
 
-// RENAME voters format_voters
-fn voters(seats: &[&NodeSpec]) -> String {
-    let voters = seats.iter().filter_map(|seat| {
-        seat.controller
-            .map(|address| format!("{}@{address}", seat.id))
+fn format_voters(specs: &[&NodeSpec]) -> String {
+    let voters = specs.iter().filter_map(|spec| {
+        spec.controller
+            .map(|address| format!("{}@{address}", spec.id))
     });
     voters.collect::<Vec<_>>().join(",")
 }
 
-// RENAME id_of id_from_index
-fn id_of(place: usize) -> i32 {
-    i32::try_from(place).unwrap_or(i32::MAX)
+fn id_from_index(index: usize) -> i32 {
+    i32::try_from(index).unwrap_or(i32::MAX)
 }
-// RENAME all seat spec
-// RENAME all seats specs
-// RENAME all place index
-// RENAME all protection security_settings
-// RENAME all there nodes
-// RENAME all found partition_view
-// RENAME all who identity
-// RENAME all copies replication_factor
-// RENAME all end deadline
-// RENAME all named listener
-// RENAME all folder dir

@@ -18,21 +18,20 @@ const WITH_RESOLVER_FILES: &str = r#"for f in hosts resolv.conf nsswitch.conf; d
 impl Cluster {
     /// Makes the nodes reach their controllers or ZooKeeper by host name. Must be called before
     /// they start.
-    // RENAME use_names use_host_names
-    pub fn use_names(&mut self) -> Result<(), Failure> {
+    pub fn use_host_names(&mut self) -> Result<(), Failure> {
         self.write_hosts()?;
         self.write_resolver_file("nsswitch.conf", "hosts: dns files\n")?;
         self.restore_name_server()?;
-        let seats: Vec<&NodeSpec> = self.nodes.iter().map(Node::spec).collect();
-        let by_address = self.store(&seats);
+        let specs: Vec<&NodeSpec> = self.nodes.iter().map(Node::spec).collect();
+        let by_address = self.store_setting(&specs);
         let mut by_name = by_address.clone();
-        for (address, name) in self.names()? {
+        for (address, name) in self.host_names()? {
             by_name = by_name.replace(&format!("{address}:"), &format!("{name}:"));
         }
-        let folder = self.dir.display().to_string();
+        let dir = self.dir.display().to_string();
         for node in &mut self.nodes {
             node.replace_in_settings(&by_address, &by_name)?;
-            let words = ["sh", "-c", WITH_RESOLVER_FILES, &folder];
+            let words = ["sh", "-c", WITH_RESOLVER_FILES, &dir];
             node.add_wrapper(words.map(str::to_owned).into());
         }
         Ok(())
@@ -68,14 +67,13 @@ impl Cluster {
         self.node(id)?.spawn()
     }
 
-    // RENAME names host_names
-    fn names(&mut self) -> Result<Vec<(IpAddr, String)>, Failure> {
-        let places = self.nodes.iter().map(|node| (node.spec().index, node.id()));
-        let places: Vec<(usize, i32)> = places.collect();
+    fn host_names(&mut self) -> Result<Vec<(IpAddr, String)>, Failure> {
+        let indexes = self.nodes.iter().map(|node| (node.spec().index, node.id()));
+        let indexes: Vec<(usize, i32)> = indexes.collect();
         let network = self.network()?;
-        let nodes = places
+        let nodes = indexes
             .into_iter()
-            .map(|(place, id)| (network.address(place), format!("node-{id}.test")));
+            .map(|(index, id)| (network.address(index), format!("node-{id}.test")));
         let ensemble = (network.host_address(), "zookeeper.test".to_owned());
         Ok(nodes.chain([ensemble]).collect())
     }
@@ -83,7 +81,7 @@ impl Cluster {
     fn write_hosts(&mut self) -> Result<(), Failure> {
         // Keep the existing entries, because Java resolves the local host name.
         let mut hosts = fs::read_to_string("/etc/hosts").unwrap_or_default();
-        for (address, name) in self.names()? {
+        for (address, name) in self.host_names()? {
             let _ = write!(hosts, "\n{address} {name}\n");
         }
         self.write_resolver_file("hosts", &hosts)
@@ -100,7 +98,3 @@ impl Cluster {
         fs::write(&path, text).map_err(|error| format!("{}: {error}", path.display()))
     }
 }
-// RENAME all seats specs
-// RENAME all place index
-// RENAME all places indexes
-// RENAME all folder dir

@@ -53,21 +53,21 @@ impl Network {
     fn create_links(&self) -> Result<(), Failure> {
         let router = self.router();
         self.on_router("sysctl -q -w net.ipv4.ip_forward=1")?;
-        for cable in 0..=self.nodes {
+        for link in 0..=self.nodes {
             let (inner, outer) = (
-                self.interface_name(cable, 'r'),
-                self.interface_name(cable, 'n'),
+                self.interface_name(link, 'r'),
+                self.interface_name(link, 'n'),
             );
             ip(&[
                 "link", "add", &inner, "type", "veth", "peer", "name", &outer,
             ])?;
             ip(&["link", "set", &inner, "netns", &router])?;
-            let (gateway, end) = (self.link_address(cable, 1), self.link_address(cable, 2));
+            let (gateway, end) = (self.link_address(link, 1), self.link_address(link, 2));
             let gateway_net = format!("{gateway}/30");
             ip(&["-n", &router, "addr", "add", &gateway_net, "dev", &inner])?;
             ip(&["-n", &router, "link", "set", &inner, "up"])?;
             let (end_net, gateway) = (format!("{end}/30"), gateway.to_string());
-            if cable == 0 {
+            if link == 0 {
                 ip(&["addr", "add", &end_net, "dev", &outer])?;
                 ip(&["link", "set", &outer, "up"])?;
                 let [a, b, c] = self.prefix;
@@ -80,7 +80,7 @@ impl Network {
                 ])?;
                 continue;
             }
-            let namespace = self.namespace(cable - 1);
+            let namespace = self.namespace(link - 1);
             ip(&["netns", "add", &namespace])?;
             ip(&["link", "set", &outer, "netns", &namespace])?;
             ip(&["-n", &namespace, "link", "set", "lo", "up"])?;
@@ -99,20 +99,20 @@ impl Network {
         format!("{}{end}{number}", self.name)
     }
 
-    fn link_address(&self, cable: usize, end: u8) -> IpAddr {
+    fn link_address(&self, link: usize, end: u8) -> IpAddr {
         let [a, b, c] = self.prefix;
-        let last = u8::try_from(cable * 4).unwrap_or(0) + end;
+        let last = u8::try_from(link * 4).unwrap_or(0) + end;
         IpAddr::V4(Ipv4Addr::new(a, b, c, last))
     }
 
     #[must_use]
-    pub fn namespace(&self, place: usize) -> String {
-        format!("{}n{place}", self.name)
+    pub fn namespace(&self, index: usize) -> String {
+        format!("{}n{index}", self.name)
     }
 
     #[must_use]
-    pub fn address(&self, place: usize) -> IpAddr {
-        self.link_address(place + 1, 2)
+    pub fn address(&self, index: usize) -> IpAddr {
+        self.link_address(index + 1, 2)
     }
 
     /// Drops all packets between two nodes.
@@ -129,8 +129,8 @@ impl Network {
 
     /// Drops all packets in one direction. `None` matches any address.
     pub fn block(&mut self, from: Option<usize>, to: Option<usize>) -> Result<(), Failure> {
-        let all = |place: Option<usize>| {
-            place.map_or("all".to_owned(), |place| self.address(place).to_string())
+        let all = |index: Option<usize>| {
+            index.map_or("all".to_owned(), |index| self.address(index).to_string())
         };
         self.drop_packets(&format!("from {} to {}", all(from), all(to)))
     }
@@ -145,12 +145,12 @@ impl Network {
     /// filter.
     pub fn limit_bandwidth(
         &mut self,
-        place: usize,
+        index: usize,
         kilobits_per_second: u32,
     ) -> Result<(), Failure> {
-        let cable = self.interface_name(place + 1, 'r');
+        let link = self.interface_name(index + 1, 'r');
         let limit = format!("rate {kilobits_per_second}kbit burst 4kb latency 200ms");
-        self.add_fault("tc qdisc", &format!("dev {cable} root tbf {limit}"))
+        self.add_fault("tc qdisc", &format!("dev {link} root tbf {limit}"))
     }
 
     /// Removes all faults.
@@ -184,8 +184,8 @@ impl Drop for Network {
     fn drop(&mut self) {
         // Ignore errors: leftovers have unique names and do not affect later runs.
         drop(ip(&["link", "del", &self.interface_name(0, 'n')]));
-        for place in 0..self.nodes {
-            drop(ip(&["netns", "del", &self.namespace(place)]));
+        for index in 0..self.nodes {
+            drop(ip(&["netns", "del", &self.namespace(index)]));
         }
         drop(ip(&["netns", "del", &self.router()]));
     }
@@ -195,7 +195,7 @@ fn ip(arguments: &[&str]) -> Result<(), Failure> {
     let run = Run::new("ip").args(arguments).output()?;
     run.success()
         .map(drop)
-        .map_err(|why| format!("ip {}: {why}", arguments.join(" ")))
+        .map_err(|reason| format!("ip {}: {reason}", arguments.join(" ")))
 }
 
 #[cfg(test)]
@@ -212,7 +212,7 @@ mod tests {
         let mut network = Network::create(1).unwrap();
         let program = "import socket\ns=socket.create_server(('0.0.0.0',9092))\nwhile True:\n \
                        c,_=s.accept()\n c.send(b'x')";
-        let folder = std::env::temp_dir().join(format!("{}-log", network.name));
+        let dir = std::env::temp_dir().join(format!("{}-log", network.name));
         let _server = Run::new("ip")
             .args([
                 "netns",
@@ -222,7 +222,7 @@ mod tests {
                 "-c",
                 program,
             ])
-            .start(&folder)
+            .start(&dir)
             .unwrap();
         let address = std::net::SocketAddr::new(network.address(0), 9092);
         let reach = |limit| {
@@ -240,10 +240,6 @@ mod tests {
         assert!(reach(Duration::from_millis(300)).is_none());
         network.heal().unwrap();
         assert!(reach(Duration::from_secs(5)).is_some());
-        drop(std::fs::remove_file(folder));
+        drop(std::fs::remove_file(dir));
     }
 }
-// RENAME all cable link
-// RENAME all place index
-// RENAME all why reason
-// RENAME all folder dir

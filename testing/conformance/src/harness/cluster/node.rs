@@ -6,8 +6,8 @@ use std::time::{Duration, Instant};
 
 use super::NodeSpec;
 use crate::Failure;
-use crate::harness::brokers::{Kind, is_responding};
-use crate::harness::process::{BackgroundProcess, Output, Run, signal};
+use crate::harness::brokers::{BrokerKind, is_responding};
+use crate::harness::process::{BackgroundProcess, Output, Run, send_signal};
 
 const START_TIMEOUT: Duration = Duration::from_secs(240);
 const STOP_TIMEOUT: Duration = Duration::from_secs(60);
@@ -16,7 +16,7 @@ const KAFKA_HEAP: &str = "512m";
 
 #[derive(Debug)]
 pub struct Node {
-    kind: Kind,
+    kind: BrokerKind,
     spec: NodeSpec,
     dir: PathBuf,
     /// Wrapper command that runs the node, or empty to run it directly.
@@ -29,19 +29,19 @@ pub struct Node {
 
 impl Node {
     pub(crate) fn new(
-        kind: Kind,
-        seat: NodeSpec,
-        folder: PathBuf,
+        kind: BrokerKind,
+        spec: NodeSpec,
+        dir: PathBuf,
         namespace: Option<String>,
     ) -> Self {
-        let within = namespace
+        let prefix = namespace
             .iter()
             .flat_map(|name| ["ip", "netns", "exec", name]);
         Self {
             kind,
-            spec: seat,
-            dir: folder,
-            wrapper: within.map(str::to_owned).collect(),
+            spec,
+            dir,
+            wrapper: prefix.map(str::to_owned).collect(),
             running: None,
             paused: false,
             environment: Vec::new(),
@@ -109,12 +109,12 @@ impl Node {
     }
 
     #[must_use]
-    pub fn kind(&self) -> &Kind {
+    pub fn kind(&self) -> &BrokerKind {
         &self.kind
     }
 
     /// Switches the node to `kind` at its next start. It keeps its directory.
-    pub fn set_kind(&mut self, kind: Kind) {
+    pub fn set_kind(&mut self, kind: BrokerKind) {
         self.kind = kind;
     }
 
@@ -156,8 +156,7 @@ impl Node {
     }
 
     /// Appends a line to `server.properties`. Takes effect at the next start.
-    // RENAME set append_setting
-    pub fn set(&self, line: &str) -> Result<(), Failure> {
+    pub fn append_setting(&self, line: &str) -> Result<(), Failure> {
         let path = self.properties();
         let text = std::fs::read_to_string(&path).map_err(|error| error.to_string())?;
         self.configure(&format!("{text}{line}\n"))
@@ -170,10 +169,10 @@ impl Node {
     }
 
     /// Moves the node to another network namespace at its next start.
-    pub(super) fn relocate(&mut self, place: usize, ip: IpAddr, (from, to): &(String, String)) {
-        let seat = &mut self.spec;
-        seat.index = place;
-        for address in [&mut seat.client, &mut seat.secure, &mut seat.controller] {
+    pub(super) fn relocate(&mut self, index: usize, ip: IpAddr, (from, to): &(String, String)) {
+        let spec = &mut self.spec;
+        spec.index = index;
+        for address in [&mut spec.client, &mut spec.secure, &mut spec.controller] {
             address.iter_mut().for_each(|address| address.set_ip(ip));
         }
         for word in self.wrapper.iter_mut().filter(|word| *word == from) {
@@ -206,7 +205,7 @@ impl Node {
 
     /// Formats Kafka's storage. Does nothing for Highwater, which needs no formatting.
     pub(crate) fn format(&self, cluster_id: &str, features: &[String]) -> Result<(), Failure> {
-        let Kind::Kafka(java) = &self.kind else {
+        let BrokerKind::Kafka(java) = &self.kind else {
             return Ok(());
         };
         let properties = self.properties().display().to_string();
@@ -222,16 +221,16 @@ impl Node {
     pub fn spawn(&mut self) -> Result<(), Failure> {
         let properties = self.properties().display().to_string();
         let mut run = match &self.kind {
-            Kind::Highwater(program) => Run::new(program).args(["server", &properties]),
-            Kind::Kafka(java) => java
-                .sized_broker(KAFKA_HEAP, "kafka.Kafka")
+            BrokerKind::Highwater(program) => Run::new(program).args(["server", &properties]),
+            BrokerKind::Kafka(java) => java
+                .broker_with_heap(KAFKA_HEAP, "kafka.Kafka")
                 .args([&properties]),
         };
         for (name, value) in &self.environment {
             run = run.env(name, value);
         }
-        let within: Vec<&str> = self.wrapper.iter().map(String::as_str).collect();
-        self.running = Some(run.wrapped_in(&within).start(&self.log())?);
+        let prefix: Vec<&str> = self.wrapper.iter().map(String::as_str).collect();
+        self.running = Some(run.wrapped_in(&prefix).start(&self.log())?);
         self.paused = false;
         Ok(())
     }
@@ -246,10 +245,10 @@ impl Node {
     pub fn wait_until_up(&mut self) -> Result<(), Failure> {
         let address = self.spec.client.or(self.spec.controller);
         let address = address.ok_or("a node without a listener")?;
-        let end = Instant::now() + START_TIMEOUT;
+        let deadline = Instant::now() + START_TIMEOUT;
         while !is_responding(address) {
             self.check_not_exited()?;
-            if Instant::now() > end {
+            if Instant::now() > deadline {
                 return Err(self.failure_message("failed to start"));
             }
             std::thread::sleep(Duration::from_millis(10));
@@ -270,14 +269,14 @@ impl Node {
         }
     }
 
-    fn failure_message(&self, what: &str) -> Failure {
+    fn failure_message(&self, problem: &str) -> Failure {
         let log = self.log_text();
         let lines: Vec<&str> = log.lines().collect();
         let tail = lines
             .get(lines.len().saturating_sub(8)..)
             .unwrap_or_default();
         format!(
-            "node {} of {} {what}: {}",
+            "node {} of {} {problem}: {}",
             self.id(),
             self.kind.name(),
             tail.join(" | ")
@@ -300,22 +299,21 @@ impl Node {
 
     /// Suspends the node with SIGSTOP.
     pub fn pause(&mut self) -> Result<(), Failure> {
-        self.send("STOP")?;
+        self.signal_process("STOP")?;
         self.paused = true;
         Ok(())
     }
 
     /// Resumes the node with SIGCONT.
     pub fn resume(&mut self) -> Result<(), Failure> {
-        self.send("CONT")?;
+        self.signal_process("CONT")?;
         self.paused = false;
         Ok(())
     }
 
-    // RENAME send signal_process
-    fn send(&self, name: &str) -> Result<(), Failure> {
+    fn signal_process(&self, name: &str) -> Result<(), Failure> {
         let id = self.process_id().ok_or("the node is not running")?;
-        signal(id, name)
+        send_signal(id, name)
     }
 
     /// Shuts the node down gracefully with SIGTERM. Fails if it does not exit in time.
@@ -332,8 +330,7 @@ impl Node {
 
     /// Makes a killed node treat its next start as following a power loss, in which unflushed data
     /// may have been lost. Does nothing for Kafka, which assumes this after every kill.
-    // RENAME lose_power simulate_power_loss
-    pub fn lose_power(&self) -> Result<(), Failure> {
+    pub fn simulate_power_loss(&self) -> Result<(), Failure> {
         if !self.kind.is_highwater() {
             return Ok(());
         }
@@ -358,9 +355,9 @@ impl Node {
 
     /// Returns a partition's segment files, oldest first.
     pub fn segments(&self, topic: &str, partition: i32) -> Result<Vec<PathBuf>, Failure> {
-        let folder = self.partition(topic, partition);
+        let dir = self.partition(topic, partition);
         let listed =
-            std::fs::read_dir(&folder).map_err(|error| format!("{}: {error}", folder.display()))?;
+            std::fs::read_dir(&dir).map_err(|error| format!("{}: {error}", dir.display()))?;
         let paths = listed.flatten().map(|entry| entry.path());
         let is_segment =
             |path: &PathBuf| path.extension().is_some_and(|extension| extension == "log");
@@ -382,9 +379,3 @@ impl Node {
 fn read(path: &Path) -> Result<Vec<u8>, Failure> {
     std::fs::read(path).map_err(|error| format!("{}: {error}", path.display()))
 }
-// RENAME all seat spec
-// RENAME all place index
-// RENAME all within prefix
-// RENAME all what problem
-// RENAME all end deadline
-// RENAME all folder dir

@@ -28,16 +28,16 @@ pub fn until<T>(
     condition: &str,
     mut probe: impl FnMut() -> Result<Option<T>, Failure>,
 ) -> Result<T, Failure> {
-    let end = Instant::now() + timeout;
+    let deadline = Instant::now() + timeout;
     loop {
-        let complaint = match probe() {
-            Ok(Some(found)) => return Ok(found),
+        let last_error = match probe() {
+            Ok(Some(value)) => return Ok(value),
             Ok(None) => String::new(),
-            Err(why) => format!(" ({why})"),
+            Err(reason) => format!(" ({reason})"),
         };
-        if Instant::now() > end {
+        if Instant::now() > deadline {
             return Err(format!(
-                "not within {} s: {condition}{complaint}",
+                "not within {} s: {condition}{last_error}",
                 timeout.as_secs()
             ));
         }
@@ -50,14 +50,10 @@ pub fn throughout(
     time: Duration,
     mut check: impl FnMut() -> Result<(), Failure>,
 ) -> Result<(), Failure> {
-    let end = Instant::now() + time;
-    while Instant::now() < end {
+    let deadline = Instant::now() + time;
+    while Instant::now() < deadline {
         check()?;
         std::thread::sleep(Duration::from_millis(50));
     }
     Ok(())
 }
-// RENAME all complaint last_error
-// RENAME all found value
-// RENAME all end deadline
-// RENAME all why reason

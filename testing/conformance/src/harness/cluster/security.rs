@@ -5,13 +5,12 @@
 use std::path::{Path, PathBuf};
 
 use crate::Failure;
-use crate::harness::brokers::Kind;
+use crate::harness::brokers::BrokerKind;
 use crate::harness::process::Run;
 
 /// Name of the secure listener. Clients use it, and so does replication with [`Security::SaslSsl`].
 pub(super) const LISTENER: &str = "SECURE";
-// RENAME MODULES SECURITY_PACKAGE
-const MODULES: &str = "org.apache.kafka.common.security";
+const SECURITY_PACKAGE: &str = "org.apache.kafka.common.security";
 const CLIENT: &str = "client";
 
 /// The security protocol of a cluster.
@@ -25,9 +24,8 @@ pub enum Security {
     SaslSsl,
 }
 
-// RENAME certificate certificate_path
-fn certificate(folder: &Path) -> PathBuf {
-    folder.join("certificate.pem")
+fn certificate_path(dir: &Path) -> PathBuf {
+    dir.join("certificate.pem")
 }
 
 impl Security {
@@ -35,11 +33,11 @@ impl Security {
     /// all nodes.
     pub(super) fn prepare(
         self,
-        kind: &Kind,
-        folder: &Path,
+        kind: &BrokerKind,
+        dir: &Path,
         hosts: Vec<String>,
     ) -> Result<String, Failure> {
-        let (protocols, replication, logins) = match self {
+        let (protocols, replication, sasl) = match self {
             Self::Plaintext => return Ok(String::new()),
             Self::Ssl => ("SSL,CONTROLLER:PLAINTEXT", "PLAINTEXT", String::new()),
             Self::SaslSsl => (
@@ -48,28 +46,28 @@ impl Security {
                 sasl_settings(kind),
             ),
         };
-        let (tls, _) = create_certificate(folder, hosts)?;
+        let (tls, _) = create_certificate(dir, hosts)?;
         Ok(format!(
             "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,{LISTENER}:{protocols}\n\
              inter.broker.listener.name={replication}\n\
-             {tls}{logins}"
+             {tls}{sasl}"
         ))
     }
 
     /// Passes the cluster's certificate and the client credentials to a client program.
-    pub(super) fn configure_client(self, run: Run, folder: &Path) -> Run {
-        let trusting = |run: Run| run.env("CLIENT_TRUSTS", certificate(folder));
+    pub(super) fn configure_client(self, run: Run, dir: &Path) -> Run {
+        let with_truststore = |run: Run| run.env("CLIENT_TRUSTS", certificate_path(dir));
         match self {
             Self::Plaintext => run,
-            Self::Ssl => trusting(run),
-            Self::SaslSsl => trusting(run)
+            Self::Ssl => with_truststore(run),
+            Self::SaslSsl => with_truststore(run)
                 .env("CLIENT_USER", CLIENT)
                 .env("CLIENT_PASSWORD", format!("{CLIENT}-secret")),
         }
     }
 }
 
-fn sasl_settings(kind: &Kind) -> String {
+fn sasl_settings(kind: &BrokerKind) -> String {
     // Kafka's controllers cannot use SCRAM with each other.
     let between_nodes = if kind.is_highwater() {
         "SCRAM-SHA-512"
@@ -88,7 +86,7 @@ pub(crate) fn create_certificate(
     hosts: Vec<String>,
 ) -> Result<(String, rcgen::Certificate), Failure> {
     let generated = rcgen::generate_simple_self_signed(hosts).map_err(|error| error.to_string())?;
-    let (truststore, keystore) = (certificate(dir), dir.join("key.pem"));
+    let (truststore, keystore) = (certificate_path(dir), dir.join("key.pem"));
     let pem = generated.cert.pem();
     std::fs::write(&truststore, &pem)
         .and_then(|()| std::fs::write(&keystore, generated.signing_key.serialize_pem() + &pem))
@@ -119,8 +117,8 @@ pub(crate) fn jaas_settings(listener: &str, node_user: &str, plain_users: &[&str
     let prefix = format!("listener.name.{}", listener.to_lowercase());
     let login = format!("username=\"{node_user}\" password=\"{node_user}-secret\"");
     let mut settings = format!(
-        "{prefix}.scram-sha-512.sasl.jaas.config={MODULES}.scram.ScramLoginModule required \
-         {login};\n"
+        "{prefix}.scram-sha-512.sasl.jaas.config={SECURITY_PACKAGE}.scram.ScramLoginModule \
+         required {login};\n"
     );
     if !plain_users.is_empty() {
         // A node needs its own PLAIN login only if it is one of the users.
@@ -130,12 +128,9 @@ pub(crate) fn jaas_settings(listener: &str, node_user: &str, plain_users: &[&str
             .map(|user| format!("user_{user}=\"{user}-secret\""));
         let options = login.into_iter().chain(users).collect::<Vec<_>>().join(" ");
         settings += &format!(
-            "{prefix}.plain.sasl.jaas.config={MODULES}.plain.PlainLoginModule required \
+            "{prefix}.plain.sasl.jaas.config={SECURITY_PACKAGE}.plain.PlainLoginModule required \
              {options};\n"
         );
     }
     settings
 }
-// RENAME all logins sasl
-// RENAME all trusting with_truststore
-// RENAME all folder dir

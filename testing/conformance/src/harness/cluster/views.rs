@@ -53,8 +53,7 @@ pub struct NewTopic {
 impl NewTopic {
     /// Returns a topic whose replicas the controller assigns.
     #[must_use]
-    // RENAME spread auto_assigned
-    pub fn spread(name: &str, partitions: i32, replicas: i16) -> Self {
+    pub fn auto_assigned(name: &str, partitions: i32, replicas: i16) -> Self {
         Self {
             name: name.to_owned(),
             partitions,
@@ -65,8 +64,7 @@ impl NewTopic {
 
     /// Returns a topic with an explicit replica list for each partition.
     #[must_use]
-    // RENAME placed with_assignment
-    pub fn placed(name: &str, assignment: &[&[i32]]) -> Self {
+    pub fn with_assignment(name: &str, assignment: &[&[i32]]) -> Self {
         Self {
             name: name.to_owned(),
             partitions: -1,

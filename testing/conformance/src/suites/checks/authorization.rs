@@ -46,8 +46,8 @@ impl AuthorizationServer {
             },
         )?;
         let text = |name: &str| {
-            let found = fields.get(name).and_then(Value::as_str);
-            found
+            let value = fields.get(name).and_then(Value::as_str);
+            value
                 .map(str::to_owned)
                 .ok_or_else(|| format!("the authorization server did not report {name}: {fields}"))
         };
@@ -62,9 +62,7 @@ impl AuthorizationServer {
     /// Returns the token with an invalid signature.
     pub(super) fn forged_token(&self) -> String {
         let (signed, signature) = self.token.rsplit_once('.').unwrap_or_default();
-        let other: String = signature.chars().rev().collect();
-        format!("{signed}.{other}")
+        let reversed: String = signature.chars().rev().collect();
+        format!("{signed}.{reversed}")
     }
 }
-// RENAME all found value
-// RENAME all other reversed

@@ -7,12 +7,12 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use records::{BatchBuilder, Compression};
 use types::{Offset, Timestamp};
 
-use super::disk::{UNSUPPORTED, dump};
+use super::disk::{DISABLED_FEATURES, check_dump_log};
 use super::{Clients, expect};
 use crate::Failure;
 use crate::clients::partition::{produce, read};
 use crate::clients::wire::Connection;
-use crate::harness::brokers::{Broker, Kind, highwater};
+use crate::harness::brokers::{Broker, BrokerKind, highwater};
 use crate::harness::cluster::{Admin, NewTopic, until};
 use crate::report::Outcome;
 use crate::tools::Java;
@@ -50,21 +50,21 @@ pub(super) fn suite(clients: &Clients, broker: &mut Broker) -> Vec<Outcome> {
         Err(missing) => return vec![Outcome::skipped("compaction", missing)],
     };
     let other = match broker.kind().is_highwater() {
-        true => Ok(Kind::Kafka(java.clone())),
+        true => Ok(BrokerKind::Kafka(java.clone())),
         false => highwater(),
     };
     let started = other.and_then(|other| {
         let features: &[&str] = if broker.kind().is_highwater() {
             &[]
         } else {
-            &UNSUPPORTED
+            &DISABLED_FEATURES
         };
         let broker = Broker::start_with(broker.kind().clone(), &SETTINGS, features)?;
         Ok((other, broker))
     });
     let (other, mut broker) = match started {
         Ok(started) => started,
-        Err(why) => return vec![Outcome::of::<()>("compaction", Err(why))],
+        Err(reason) => return vec![Outcome::of::<()>("compaction", Err(reason))],
     };
     let mut outcomes = vec![
         Outcome::of(
@@ -90,7 +90,7 @@ pub(super) fn suite(clients: &Clients, broker: &mut Broker) -> Vec<Outcome> {
     for (suffix, options) in dumps {
         outcomes.push(Outcome::of(
             format!("compaction: kafka-dump-log reads a cleaned .{suffix}"),
-            dump(java, &broker.data(), TOPIC, suffix, options),
+            check_dump_log(java, &broker.data(), TOPIC, suffix, options),
         ));
     }
     let name = "compaction: the other kind of broker goes on with the cleaned log";
@@ -102,13 +102,17 @@ pub(super) fn suite(clients: &Clients, broker: &mut Broker) -> Vec<Outcome> {
 }
 
 /// Checks that the other implementation serves the same records and continues to compact them.
-fn check_takeover(other: Kind, broker: &Broker, expected: &mut LogContents) -> Result<(), Failure> {
-    let mut other = Broker::adopt(other, broker)?;
-    compare(&read_log(&other)?, expected)?;
+fn check_takeover(
+    other: BrokerKind,
+    broker: &Broker,
+    expected: &mut LogContents,
+) -> Result<(), Failure> {
+    let mut other = Broker::start_from_copy(other, broker)?;
+    check_log_contents(&read_log(&other)?, expected)?;
     run_update_round(&other, expected)?;
     other.stop()?;
     other.start_and_wait()?;
-    compare(&read_log(&other)?, expected)
+    check_log_contents(&read_log(&other)?, expected)
 }
 
 fn now() -> Timestamp {
@@ -119,10 +123,9 @@ fn now() -> Timestamp {
 
 /// Creates a topic and waits for its leader. Kafka lists the leader in metadata before it serves
 /// requests.
-// RENAME create create_topic
-fn create(broker: &Broker, topic: &str) -> Result<(), Failure> {
+fn create_topic(broker: &Broker, topic: &str) -> Result<(), Failure> {
     let admin = Admin::of(broker.addresses());
-    admin.create(&NewTopic::spread(topic, 1, 1))?;
+    admin.create(&NewTopic::auto_assigned(topic, 1, 1))?;
     until(CLEAN_TIMEOUT, "the leader answers", || {
         admin.high_watermark(topic, 0).map(|_| Some(()))
     })
@@ -130,7 +133,7 @@ fn create(broker: &Broker, topic: &str) -> Result<(), Failure> {
 
 fn rejects_record_without_key(broker: &Broker) -> Result<(), Failure> {
     let topic = "without-keys";
-    create(broker, topic)?;
+    create_topic(broker, topic)?;
     let mut batch = BatchBuilder::new(Offset(0));
     batch.append(now(), None, Some(b"value"), &[]);
     let mut connection = Connection::open(&broker.bootstrap())?;
@@ -145,9 +148,9 @@ fn rejects_record_without_key(broker: &Broker) -> Result<(), Failure> {
 /// verifies what it consumes.
 fn run_compaction_tester(java: &Java, broker: &Broker) -> Result<(), Failure> {
     // The tool leaves its produced and consumed data behind in the temporary directory.
-    let folder = broker.data().with_file_name("tester");
-    std::fs::create_dir_all(&folder).map_err(|error| error.to_string())?;
-    let option = format!("-Djava.io.tmpdir={}", folder.display());
+    let dir = broker.data().with_file_name("tester");
+    std::fs::create_dir_all(&dir).map_err(|error| error.to_string())?;
+    let option = format!("-Djava.io.tmpdir={}", dir.display());
     let run = java
         .run("org.apache.kafka.tools.LogCompactionTester")
         .env("JAVA_TOOL_OPTIONS", option)
@@ -161,7 +164,7 @@ fn run_compaction_tester(java: &Java, broker: &Broker) -> Result<(), Failure> {
 /// those of earlier rounds remain.
 fn run_update_round(broker: &Broker, expected: &mut LogContents) -> Result<(), Failure> {
     if expected.is_empty() {
-        create(broker, TOPIC)?;
+        create_topic(broker, TOPIC)?;
     }
     let mut connection = Connection::open(&broker.bootstrap())?;
     let mut next = read(&broker.bootstrap(), TOPIC, Offset(0), |_| {})?.0;
@@ -170,7 +173,7 @@ fn run_update_round(broker: &Broker, expected: &mut LogContents) -> Result<(), F
         for (key, value) in records {
             let bytes = value.as_deref().map(str::as_bytes);
             batch.append(now(), Some(key.as_bytes()), bytes, &[]);
-            expected.retain(|_, (known, _)| known != key);
+            expected.retain(|_, (existing_key, _)| existing_key != key);
             expected.insert(next, (key.clone(), value.clone()));
             next += 1;
         }
@@ -198,42 +201,36 @@ fn run_update_round(broker: &Broker, expected: &mut LogContents) -> Result<(), F
         send(&[record], Compression::None)?;
     }
     until(CLEAN_TIMEOUT, "the topic is clean", || {
-        let left = read_log(broker)?;
-        Ok((left.len() <= expected.len()).then_some(()))
+        let actual = read_log(broker)?;
+        Ok((actual.len() <= expected.len()).then_some(()))
     })?;
-    compare(&read_log(broker)?, expected)
+    check_log_contents(&read_log(broker)?, expected)
 }
 
 fn read_log(broker: &Broker) -> Result<LogContents, Failure> {
-    let mut left = LogContents::new();
+    let mut actual = LogContents::new();
     read(&broker.bootstrap(), TOPIC, Offset(0), |record| {
         let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
         let key = record.key.as_deref().map(text).unwrap_or_default();
         let value = record.value.as_deref().map(text);
-        left.insert(record.offset.0, (key, value));
+        actual.insert(record.offset.0, (key, value));
     })?;
-    Ok(left)
+    Ok(actual)
 }
 
-// RENAME compare check_log_contents
-fn compare(left: &LogContents, expected: &LogContents) -> Result<(), Failure> {
+fn check_log_contents(actual: &LogContents, expected: &LogContents) -> Result<(), Failure> {
     let differs = |(offset, record): &(&i64, &(String, Option<String>))| {
-        left.get(*offset).is_none_or(|there| there != *record)
+        actual.get(*offset).is_none_or(|stored| stored != *record)
     };
     if let Some((offset, (key, _))) = expected.iter().find(differs) {
         return Err(format!("offset {offset} with key {key} is missing"));
     }
     let is_old = |offset: &&i64| !expected.contains_key(*offset);
-    match left.keys().find(is_old) {
+    match actual.keys().find(is_old) {
         Some(offset) => Err(format!(
             "offset {offset} should be gone: {:?}",
-            left.get(offset).map(|it| &it.0)
+            actual.get(offset).map(|it| &it.0)
         )),
         None => Ok(()),
     }
 }
-// RENAME all known existing_key
-// RENAME all left actual
-// RENAME all there stored
-// RENAME all why reason
-// RENAME all folder dir

@@ -4,19 +4,18 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use super::kcat::{consume, numbers, produce};
+use super::kcat::{consume, number_lines, produce};
 use super::{Clients, expect};
 use crate::Failure;
 use crate::clients::transactor::{TransactionResult, Transactor};
-use crate::harness::brokers::{Broker, Kind, highwater};
+use crate::harness::brokers::{Broker, BrokerKind, highwater};
 use crate::harness::cluster::until;
 use crate::report::Outcome;
 use crate::tools::{Java, Kcat};
 
 const TOPIC: &str = "disk";
 /// Topic for transactional records.
-// RENAME LEDGER TRANSACTION_TOPIC
-const LEDGER: &str = "disk-ledger";
+const TRANSACTION_TOPIC: &str = "disk-ledger";
 
 /// Timeout of the transaction that is left open. When it expires, the current coordinator aborts
 /// the transaction.
@@ -26,8 +25,7 @@ const ABORT_TIMEOUT: Duration = Duration::from_secs(90);
 
 /// Disables the Kafka features that Highwater does not support yet, because a broker must support
 /// every feature that is enabled in its cluster.
-// RENAME UNSUPPORTED DISABLED_FEATURES
-pub(super) const UNSUPPORTED: [&str; 3] =
+pub(super) const DISABLED_FEATURES: [&str; 3] =
     ["group.version=0", "share.version=0", "streams.version=0"];
 
 /// Stops the broker and inspects its log directory.
@@ -36,7 +34,7 @@ pub(super) fn suite(clients: &Clients, broker: &mut Broker) -> Vec<Outcome> {
         (Ok(java), Ok(kcat)) => (java, kcat),
         (Err(missing), _) | (_, Err(missing)) => return vec![Outcome::skipped("disk", missing)],
     };
-    let written = write(kcat, broker);
+    let written = write_test_data(kcat, broker);
     let stopped = written.and_then(|()| broker.stop());
     let mut outcomes = vec![Outcome::of("disk: a clean stop", stopped)];
     let dumps: [(&str, &str, &str, &[&str]); 7] = [
@@ -62,7 +60,7 @@ pub(super) fn suite(clients: &Clients, broker: &mut Broker) -> Vec<Outcome> {
         ),
         (
             "kafka-dump-log reads the index of aborted transactions",
-            LEDGER,
+            TRANSACTION_TOPIC,
             "txnindex",
             &[],
         ),
@@ -74,16 +72,16 @@ pub(super) fn suite(clients: &Clients, broker: &mut Broker) -> Vec<Outcome> {
         ),
     ];
     for (name, topic, suffix, options) in dumps {
-        let result = dump(java, &broker.data(), topic, suffix, options);
+        let result = check_dump_log(java, &broker.data(), topic, suffix, options);
         outcomes.push(Outcome::of(format!("disk: {name}"), result));
     }
-    let snapshot = dump(java, &broker.data(), TOPIC, "snapshot", &[]);
+    let snapshot = check_dump_log(java, &broker.data(), TOPIC, "snapshot", &[]);
     outcomes.push(Outcome::of(
         "disk: kafka-dump-log reads producer snapshots",
         snapshot,
     ));
     outcomes.push(if broker.kind().is_highwater() {
-        let opened = check_takeover(kcat, Kind::Kafka(java.clone()), broker);
+        let opened = check_takeover(kcat, BrokerKind::Kafka(java.clone()), broker);
         Outcome::of("disk: Kafka opens what this broker wrote", opened)
     } else {
         Outcome::of(
@@ -99,11 +97,10 @@ pub(super) fn suite(clients: &Clients, broker: &mut Broker) -> Vec<Outcome> {
 }
 
 /// Writes idempotent records, group offsets and three transactions, the last of which stays open.
-// RENAME write write_test_data
-fn write(kcat: &Kcat, broker: &Broker) -> Result<(), Failure> {
+fn write_test_data(kcat: &Kcat, broker: &Broker) -> Result<(), Failure> {
     // Use small batches so that the indexes get entries.
     let settings = ["enable.idempotence=true", "batch.num.messages=50"];
-    produce(kcat, broker, TOPIC, &numbers(0, 5000), &settings)?;
+    produce(kcat, broker, TOPIC, &number_lines(0, 5000), &settings)?;
     let run = kcat
         .run(&broker.bootstrap())
         .args(["-G", "disk-group", "-q", "-c", "5000"]);
@@ -116,31 +113,30 @@ fn write(kcat: &Kcat, broker: &Broker) -> Result<(), Failure> {
         ("aborted", TransactionResult::Abort),
     ] {
         let mut transactor = Transactor::begin(&bootstrap, id, 60_000)?;
-        transactor.write(LEDGER, id)?;
+        transactor.write(TRANSACTION_TOPIC, id)?;
         transactor.end(result)?;
     }
     let mut open = Transactor::begin(&bootstrap, "open", OPEN_TRANSACTION_TIMEOUT_MS)?;
-    open.write(LEDGER, "open")?;
+    open.write(TRANSACTION_TOPIC, "open")?;
     write_non_transactional(kcat, broker, "after\n")
 }
 
 /// Produces a non-transactional record to the partition that the transactions use.
 fn write_non_transactional(kcat: &Kcat, broker: &Broker, line: &str) -> Result<(), Failure> {
     let run = kcat.run(&broker.bootstrap());
-    let run = run.args(["-P", "-t", LEDGER, "-p", "0"]);
+    let run = run.args(["-P", "-t", TRANSACTION_TOPIC, "-p", "0"]);
     run.stdin(line.to_owned()).output()?.success().map(drop)
 }
 
 /// Checks that a consumer sees only committed records, and reaches the log end once the open
 /// transaction is aborted.
-// RENAME local found unexpected
 fn check_committed_records(kcat: &Kcat, broker: &Broker) -> Result<(), Failure> {
     until(ABORT_TIMEOUT, "the open transaction is aborted", || {
-        let lines = consume(kcat, broker, LEDGER)?;
+        let lines = consume(kcat, broker, TRANSACTION_TOPIC)?;
         let lines: Vec<&str> = lines.lines().collect();
         match lines.as_slice() {
             ["before", "committed", "after"] => Ok(Some(())),
-            found => Err(format!("{found:?}")),
+            unexpected => Err(format!("{unexpected:?}")),
         }
     })
 }
@@ -153,21 +149,27 @@ fn check_restart(kcat: &Kcat, broker: &mut Broker) -> Result<(), Failure> {
 
 /// Checks that Highwater starts from the log directory of a Kafka broker that was formatted with
 /// [`DISABLED_FEATURES`].
-fn check_takeover_by_highwater(kcat: &Kcat, kafka: &Kind) -> Result<(), Failure> {
-    let mut broker = Broker::start_with(kafka.clone(), &[], &UNSUPPORTED)?;
-    write(kcat, &broker)?;
+fn check_takeover_by_highwater(kcat: &Kcat, kafka: &BrokerKind) -> Result<(), Failure> {
+    let mut broker = Broker::start_with(kafka.clone(), &[], &DISABLED_FEATURES)?;
+    write_test_data(kcat, &broker)?;
     broker.stop()?;
     check_takeover(kcat, highwater()?, &broker)
 }
 
 /// Checks that a broker of `kind` serves the same records from a copy of the log directory and
 /// accepts new ones.
-fn check_takeover(kcat: &Kcat, kind: Kind, broker: &Broker) -> Result<(), Failure> {
-    let other = Broker::adopt(kind, broker)?;
+fn check_takeover(kcat: &Kcat, kind: BrokerKind, broker: &Broker) -> Result<(), Failure> {
+    let other = Broker::start_from_copy(kind, broker)?;
     check_committed_records(kcat, &other)?;
     let lines = consume(kcat, &other, TOPIC)?.lines().count();
     expect(lines == 5000, format!("{lines} of 5000 records"))?;
-    produce(kcat, &other, TOPIC, &numbers(5000, 5100), &["acks=all"])?;
+    produce(
+        kcat,
+        &other,
+        TOPIC,
+        &number_lines(5000, 5100),
+        &["acks=all"],
+    )?;
     let lines = consume(kcat, &other, TOPIC)?.lines().count();
     expect(
         lines == 5100,
@@ -176,12 +178,10 @@ fn check_takeover(kcat: &Kcat, kind: Kind, broker: &Broker) -> Result<(), Failur
 }
 
 /// Returns the non-empty files with `suffix` in the partition directories of `topic`.
-// RENAME files partition_files
-// RENAME local found paths
-fn files(data: &Path, topic: &str, suffix: &str) -> Vec<PathBuf> {
-    let listed = |folder: &Path| std::fs::read_dir(folder).into_iter().flatten().flatten();
+fn partition_files(data: &Path, topic: &str, suffix: &str) -> Vec<PathBuf> {
+    let listed = |dir: &Path| std::fs::read_dir(dir).into_iter().flatten().flatten();
     let prefix = format!("{topic}-");
-    let mut found: Vec<PathBuf> = listed(data)
+    let mut paths: Vec<PathBuf> = listed(data)
         .filter(|entry| {
             let name = entry.file_name().to_string_lossy().into_owned();
             name.strip_prefix(&prefix)
@@ -196,22 +196,21 @@ fn files(data: &Path, topic: &str, suffix: &str) -> Vec<PathBuf> {
             path.extension()
                 .is_some_and(|extension| extension == suffix)
         })
-        .filter(|path| path.metadata().is_ok_and(|found| found.len() > 0))
+        .filter(|path| path.metadata().is_ok_and(|paths| paths.len() > 0))
         .collect();
-    found.sort();
-    found
+    paths.sort();
+    paths
 }
 
 /// Runs `kafka-dump-log` on the topic's files with `suffix`, and fails if it reports a problem.
-// RENAME dump check_dump_log
-pub(super) fn dump(
+pub(super) fn check_dump_log(
     java: &Java,
     data: &Path,
     topic: &str,
     suffix: &str,
     options: &[&str],
 ) -> Result<(), Failure> {
-    let files = files(data, topic, suffix);
+    let files = partition_files(data, topic, suffix);
     expect(
         !files.is_empty(),
         format!("there is no .{suffix} file of {topic}"),
@@ -225,7 +224,7 @@ pub(super) fn dump(
         .run("org.apache.kafka.tools.DumpLogSegments")
         .args(["--files", &list]);
     let output = run.args(options).timeout_seconds(120).output()?.success()?;
-    let text = output.all();
+    let text = output.combined_text();
     let bad = [
         "isvalid: false",
         "Mismatches in",
@@ -242,4 +241,3 @@ pub(super) fn dump(
         None => Ok(()),
     }
 }
-// RENAME all folder dir

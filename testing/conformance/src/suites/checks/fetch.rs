@@ -39,26 +39,25 @@ pub(super) fn suite(broker: &mut Broker) -> Vec<Outcome> {
 /// Fetches from three partitions with three 1,000-byte batches each, with responses limited to
 /// `max_bytes` (but at least one batch). The other partitions must not starve until the first is
 /// drained.
-// RENAME local asked requested
 fn check_partition_rotation(broker: &Broker, topic: &str, max_bytes: i32) -> Result<(), Failure> {
     let mut connection = Connection::open(&broker.bootstrap())?;
-    create(&mut connection, topic)?;
-    broker.lead(topic)?;
-    fill(&mut connection, topic)?;
+    create_topic(&mut connection, topic)?;
+    broker.take_leadership(topic)?;
+    fill_partitions(&mut connection, topic)?;
     let mut positions = [0_i64; PARTITIONS as usize];
-    let mut asked: Vec<i32> = (0..PARTITIONS).collect();
+    let mut requested: Vec<i32> = (0..PARTITIONS).collect();
     let (mut session, mut epoch) = (0, 0);
     let mut order = Vec::new();
     // Every response should contain a batch. An empty one would return only after `max_wait_ms`.
     for _ in 0..BATCHES * positions.len() {
-        let request = request(topic, &asked, &positions, (session, epoch), max_bytes);
+        let request = fetch_request(topic, &requested, &positions, (session, epoch), max_bytes);
         let response = connection.call(FETCH_VERSION, &request)?;
         expect(
             response.error_code == 0,
             format!("error {}", response.error_code),
         )?;
         (session, epoch) = (response.session_id, epoch + 1);
-        asked.clear();
+        requested.clear();
         for partition in response
             .responses
             .iter()
@@ -72,7 +71,7 @@ fn check_partition_rotation(broker: &Broker, topic: &str, max_bytes: i32) -> Res
                 let index = partition.partition_index;
                 positions[usize::try_from(index).unwrap_or(0)] = batch.header().next_offset().0;
                 order.push(index);
-                asked.push(index);
+                requested.push(index);
             }
         }
         if order.len() == BATCHES * positions.len() {
@@ -86,16 +85,14 @@ fn check_partition_rotation(broker: &Broker, topic: &str, max_bytes: i32) -> Res
         format!("read up to {positions:?} in the order {order:?}"),
     )?;
     // Kafka starts rotating the partitions with the second fetch.
-    let soon = order.get(..=positions.len()).unwrap_or(&order);
+    let first_round = order.get(..=positions.len()).unwrap_or(&order);
     expect(
-        (0..PARTITIONS).all(|partition| soon.contains(&partition)),
+        (0..PARTITIONS).all(|partition| first_round.contains(&partition)),
         format!("the order was {order:?}"),
     )
 }
 
-// RENAME request fetch_request
-// RENAME local asked fetch_topic
-fn request(
+fn fetch_request(
     topic: &str,
     partitions: &[i32],
     positions: &[i64],
@@ -108,7 +105,7 @@ fn request(
         partition_max_bytes: 1 << 20,
         ..FetchPartition::default()
     };
-    let asked = FetchTopic {
+    let fetch_topic = FetchTopic {
         topic: Text::from(topic),
         partitions: partitions.iter().map(partition).collect(),
         ..FetchTopic::default()
@@ -122,38 +119,36 @@ fn request(
         topics: if partitions.is_empty() {
             Vec::new()
         } else {
-            vec![asked]
+            vec![fetch_topic]
         },
         ..FetchRequest::default()
     }
 }
 
-// RENAME create create_topic
-fn create(connection: &mut Connection, topic: &str) -> Result<(), Failure> {
-    let made = CreatableTopic {
+fn create_topic(connection: &mut Connection, topic: &str) -> Result<(), Failure> {
+    let new_topic = CreatableTopic {
         name: Text::from(topic),
         num_partitions: PARTITIONS,
         replication_factor: 1,
         ..CreatableTopic::default()
     };
     let create = CreateTopicsRequest {
-        topics: vec![made],
+        topics: vec![new_topic],
         timeout_ms: 10_000,
         validate_only: false,
     };
     connection.call(5, &create).map(drop)
 }
 
-// RENAME fill fill_partitions
-fn fill(connection: &mut Connection, topic: &str) -> Result<(), Failure> {
-    let end = std::time::Instant::now() + std::time::Duration::from_secs(20);
+fn fill_partitions(connection: &mut Connection, topic: &str) -> Result<(), Failure> {
+    let deadline = std::time::Instant::now() + std::time::Duration::from_secs(20);
     for partition in 0..PARTITIONS {
         let mut written = 0;
         while written < BATCHES {
             // Retry until the new partition has a leader.
             if produce(connection, topic, partition)? == 0 {
                 written += 1;
-            } else if std::time::Instant::now() > end {
+            } else if std::time::Instant::now() > deadline {
                 return Err(format!("{topic}-{partition} has no leader"));
             }
         }
@@ -189,6 +184,3 @@ fn produce(connection: &mut Connection, topic: &str, index: i32) -> Result<i16, 
         .and_then(|topic| topic.partition_responses.first());
     Ok(partition.ok_or("no partition in the response")?.error_code)
 }
-// RENAME all made new_topic
-// RENAME all soon first_round
-// RENAME all end deadline

@@ -41,14 +41,14 @@ struct Fixture {
 
 pub(super) fn suite(broker: &mut Broker) -> Vec<Outcome> {
     // All scenarios talk to a single broker, so it must coordinate every group.
-    let made = create_topic(&broker.bootstrap()).and_then(|topic_id| {
-        broker.lead(requests::TOPIC)?;
-        broker.lead(OFFSETS_TOPIC)?;
+    let setup = create_topic(&broker.bootstrap()).and_then(|topic_id| {
+        broker.take_leadership(requests::TOPIC)?;
+        broker.take_leadership(OFFSETS_TOPIC)?;
         Ok(topic_id)
     });
     let mut outcomes = Vec::new();
     for (name, scenario) in SCENARIOS {
-        let outcome = made.clone().and_then(|topic_id| {
+        let outcome = setup.clone().and_then(|topic_id| {
             let bootstrap = broker.bootstrap();
             let connection = Connection::open(&bootstrap)?;
             let transcript = Transcript::default();
@@ -58,12 +58,12 @@ pub(super) fn suite(broker: &mut Broker) -> Vec<Outcome> {
                 topic_id,
                 transcript,
             };
-            let played = scenario(&mut fixture);
-            let said = fixture
+            let result = scenario(&mut fixture);
+            let actual = fixture
                 .transcript
                 .text()
                 .replace(&topic_id.to_string(), "<the topic's id>");
-            played.and_then(|()| compare(name, &said, broker.kind().is_highwater()))
+            result.and_then(|()| compare(name, &actual, broker.kind().is_highwater()))
         });
         outcomes.push(Outcome::of(
             format!("wire: {}", name.replace('-', " ")),
@@ -82,17 +82,17 @@ fn golden_path(name: &str) -> PathBuf {
 /// Compares a transcript with Kafka's, line by line.
 fn compare(name: &str, transcript: &str, is_ours: bool) -> Result<(), Failure> {
     let path = golden_path(name);
-    let at = |error: std::io::Error| format!("{}: {error}", path.display());
+    let with_path = |error: std::io::Error| format!("{}: {error}", path.display());
     if !is_ours && std::env::var_os("UPDATE_GOLDEN").is_some() {
-        return fs::write(&path, transcript).map_err(at);
+        return fs::write(&path, transcript).map_err(with_path);
     }
-    let expected = fs::read_to_string(&path).map_err(at)?;
+    let expected = fs::read_to_string(&path).map_err(with_path)?;
     let lines = transcript
         .lines()
         .zip(expected.lines())
-        .find(|(said, expected)| said != expected);
+        .find(|(actual, expected)| actual != expected);
     match lines {
-        Some((said, expected)) => Err(format!("actual:   {said}\nexpected: {expected}")),
+        Some((actual, expected)) => Err(format!("actual:   {actual}\nexpected: {expected}")),
         None if transcript.lines().count() != expected.lines().count() => {
             Err("the transcript has the wrong number of lines".into())
         }
@@ -111,7 +111,3 @@ mod tests {
         }
     }
 }
-// RENAME all made setup
-// RENAME all played result
-// RENAME all said actual
-// RENAME all at with_path

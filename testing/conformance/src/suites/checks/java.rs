@@ -35,8 +35,7 @@ pub(super) fn tools_suite(clients: &Clients, broker: &mut Broker) -> Vec<Outcome
     outcomes
 }
 
-// RENAME TOOLS TOOLS_PACKAGE
-const TOOLS: &str = "org.apache.kafka.tools";
+const TOOLS_PACKAGE: &str = "org.apache.kafka.tools";
 
 /// Topic shared by the tool checks. Each step starts a JVM, so the checks build on each other to
 /// save time.
@@ -53,23 +52,23 @@ const CHECKS: [Check<Java>; 25] = [
     },
     Check {
         name: "topics --create",
-        run: create,
+        run: create_topic,
     },
     Check {
         name: "topics --create, again",
-        run: create_again,
+        run: create_existing_topic,
     },
     Check {
         name: "topics --alter --partitions",
-        run: alter,
+        run: add_partitions,
     },
     Check {
         name: "topics --describe",
-        run: |j, b, _| expect_output(topics(j, b).args(["--describe"]), "PartitionCount: 5"),
+        run: |j, b, _| expect_output(topics_tool(j, b).args(["--describe"]), "PartitionCount: 5"),
     },
     Check {
         name: "console-producer and console-consumer",
-        run: console,
+        run: console_round_trip,
     },
     Check {
         name: "console-producer, zstd",
@@ -85,7 +84,7 @@ const CHECKS: [Check<Java>; 25] = [
     },
     Check {
         name: "get-offsets, max timestamp",
-        run: |j, b, _| expect_output(offsets(j, b, "-3"), "tools:"),
+        run: |j, b, _| expect_output(offsets_tool(j, b, "-3"), "tools:"),
     },
     Check {
         name: "console-consumer in a group",
@@ -93,7 +92,7 @@ const CHECKS: [Check<Java>; 25] = [
     },
     Check {
         name: "consumer-groups --list",
-        run: |j, b, _| expect_output(groups(j, b).args(["--list"]), "tools-group"),
+        run: |j, b, _| expect_output(groups_tool(j, b).args(["--list"]), "tools-group"),
     },
     Check {
         name: "consumer-groups --describe",
@@ -103,7 +102,7 @@ const CHECKS: [Check<Java>; 25] = [
         name: "consumer-groups --describe --state",
         run: |j, b, _| {
             expect_output(
-                groups(j, b).args(["--describe", "--state", "--group", "tools-group"]),
+                groups_tool(j, b).args(["--describe", "--state", "--group", "tools-group"]),
                 "Empty",
             )
         },
@@ -116,14 +115,14 @@ const CHECKS: [Check<Java>; 25] = [
         name: "consumer-groups --delete",
         run: |j, b, _| {
             expect_output(
-                groups(j, b).args(["--delete", "--group", "tools-group"]),
+                groups_tool(j, b).args(["--delete", "--group", "tools-group"]),
                 "successful",
             )
         },
     },
     Check {
         name: "configs --alter and --describe",
-        run: configs,
+        run: alter_and_describe_configs,
     },
     Check {
         name: "configs, a bad value",
@@ -157,11 +156,11 @@ const CHECKS: [Check<Java>; 25] = [
     },
     Check {
         name: "verifiable producer and consumer",
-        run: verifiable,
+        run: verifiable_round_trip,
     },
     Check {
         name: "topics --delete",
-        run: delete,
+        run: delete_topic,
     },
 ];
 
@@ -178,29 +177,26 @@ const MULTI_BROKER_CHECKS: [Check<Java>; 2] = [
 ];
 
 fn tool(java: &Java, broker: &Broker, class: &str) -> Run {
-    java.run(&format!("{TOOLS}.{class}"))
+    java.run(&format!("{TOOLS_PACKAGE}.{class}"))
         .args(["--bootstrap-server", &broker.bootstrap()])
 }
 
-// RENAME topics topics_tool
-fn topics(java: &Java, broker: &Broker) -> Run {
+fn topics_tool(java: &Java, broker: &Broker) -> Run {
     tool(java, broker, "TopicCommand").args(["--topic", TOPIC])
 }
 
-// RENAME groups groups_tool
-fn groups(java: &Java, broker: &Broker) -> Run {
+fn groups_tool(java: &Java, broker: &Broker) -> Run {
     tool(java, broker, "consumer.group.ConsumerGroupCommand")
 }
 
-// RENAME offsets offsets_tool
-fn offsets(java: &Java, broker: &Broker, time: &str) -> Run {
+fn offsets_tool(java: &Java, broker: &Broker, time: &str) -> Run {
     tool(java, broker, "GetOffsetShell").args(["--topic", TOPIC, "--time", time])
 }
 
 /// Runs a tool and checks that its output contains `text`, regardless of the exit code.
 fn expect_output(run: Run, text: &str) -> Result<(), Failure> {
     let output = run.output()?;
-    if output.all().contains(text) {
+    if output.combined_text().contains(text) {
         Ok(())
     } else {
         Err(output.failure_message())
@@ -215,7 +211,7 @@ fn api_versions(java: &Java, broker: &mut Broker, _: &str) -> Result<(), Failure
 }
 
 fn cluster_id(java: &Java, broker: &mut Broker, _: &str) -> Result<(), Failure> {
-    let run = java.run(&format!("{TOOLS}.ClusterTool"));
+    let run = java.run(&format!("{TOOLS_PACKAGE}.ClusterTool"));
     expect_output(
         run.args(["cluster-id", "--bootstrap-server", &broker.bootstrap()]),
         "Cluster ID: ",
@@ -226,7 +222,9 @@ fn cluster_id(java: &Java, broker: &mut Broker, _: &str) -> Result<(), Failure> 
 fn reassign(java: &Java, broker: &mut Broker, unique: &str) -> Result<(), Failure> {
     let bootstrap = broker.bootstrap();
     let cluster = broker.cluster()?;
-    cluster.admin().create(&NewTopic::placed(unique, &[&[0]]))?;
+    cluster
+        .admin()
+        .create(&NewTopic::with_assignment(unique, &[&[0]]))?;
     let directory = cluster.node(1)?.data().display().to_string();
     let file = cluster.dir().join("reassign.json");
     let text = format!(
@@ -235,10 +233,12 @@ fn reassign(java: &Java, broker: &mut Broker, unique: &str) -> Result<(), Failur
     );
     std::fs::write(&file, text).map_err(|error| error.to_string())?;
     let tool = |word: &str| {
-        java.run(&format!("{TOOLS}.reassign.ReassignPartitionsCommand"))
-            .args(["--bootstrap-server", &bootstrap, word])
-            .args(["--reassignment-json-file"])
-            .args([&file])
+        java.run(&format!(
+            "{TOOLS_PACKAGE}.reassign.ReassignPartitionsCommand"
+        ))
+        .args(["--bootstrap-server", &bootstrap, word])
+        .args(["--reassignment-json-file"])
+        .args([&file])
     };
     let moved = format!("moving log directory to {directory} for replica {unique}-0 with broker 1");
     expect_output(tool("--execute"), &moved)?;
@@ -251,19 +251,19 @@ fn reassign(java: &Java, broker: &mut Broker, unique: &str) -> Result<(), Failur
 /// Unregisters a stopped broker through each running broker in turn, and checks that it rejoins on
 /// restart.
 fn unregister(java: &Java, broker: &mut Broker, _: &str) -> Result<(), Failure> {
-    let class = format!("{TOOLS}.ClusterTool");
+    let class = format!("{TOOLS_PACKAGE}.ClusterTool");
     let cluster = broker.cluster()?;
-    let gone = cluster.brokers().last().copied().ok_or("no broker")?;
-    cluster.node(gone)?.stop()?;
-    let up = cluster.running_brokers();
-    let id = gone.to_string();
+    let stopped = cluster.brokers().last().copied().ok_or("no broker")?;
+    cluster.node(stopped)?.stop()?;
+    let running = cluster.running_brokers();
+    let id = stopped.to_string();
     let tool = |words: [&str; 2], bootstrap: &str| {
         java.run(&class)
             .args([words[0], "--bootstrap-server", bootstrap])
             .args(words[1].split_whitespace())
     };
     let unregister = format!("--id {id}");
-    for via in &up {
+    for via in &running {
         let bootstrap = cluster.node(*via)?.bootstrap();
         let run = tool(["unregister", &unregister], &bootstrap);
         expect_output(run, &format!("Broker {id} is no longer registered"))?;
@@ -277,28 +277,28 @@ fn unregister(java: &Java, broker: &mut Broker, _: &str) -> Result<(), Failure> 
         // Unregistering the same broker again must fail.
         let run = tool(["unregister", &unregister], &bootstrap);
         expect_output(run, "BrokerIdNotRegisteredException")?;
-        cluster.node(gone)?.start()?;
+        cluster.node(stopped)?.start()?;
         cluster.wait_until_formed()?;
-        cluster.node(gone)?.stop()?;
+        cluster.node(stopped)?.stop()?;
     }
-    cluster.node(gone)?.start()?;
+    cluster.node(stopped)?.start()?;
     cluster.wait_until_formed()
 }
 
-// RENAME create create_topic
-fn create(java: &Java, broker: &mut Broker, _: &str) -> Result<(), Failure> {
+fn create_topic(java: &Java, broker: &mut Broker, _: &str) -> Result<(), Failure> {
     let sizes = ["--create", "--partitions", "3", "--replication-factor", "1"];
-    expect_output(topics(java, broker).args(sizes), "Created topic tools")
+    expect_output(topics_tool(java, broker).args(sizes), "Created topic tools")
 }
 
-// RENAME create_again create_existing_topic
-fn create_again(java: &Java, broker: &mut Broker, _: &str) -> Result<(), Failure> {
-    expect_output(topics(java, broker).args(["--create"]), "already exists")
+fn create_existing_topic(java: &Java, broker: &mut Broker, _: &str) -> Result<(), Failure> {
+    expect_output(
+        topics_tool(java, broker).args(["--create"]),
+        "already exists",
+    )
 }
 
-// RENAME alter add_partitions
-fn alter(java: &Java, broker: &mut Broker, _: &str) -> Result<(), Failure> {
-    topics(java, broker)
+fn add_partitions(java: &Java, broker: &mut Broker, _: &str) -> Result<(), Failure> {
+    topics_tool(java, broker)
         .args(["--alter", "--partitions", "5"])
         .output()?
         .success()
@@ -314,7 +314,7 @@ fn console_produce(
     broker: &Broker,
     topic: &str,
     count: usize,
-    more: &[&str],
+    extra_args: &[&str],
 ) -> Result<(), Failure> {
     let run = tool(java, broker, "ConsoleProducer").args(["--topic", topic]);
     let run = run.args([
@@ -323,7 +323,7 @@ fn console_produce(
         "--reader-property",
         "key.separator=:",
     ]);
-    run.args(more)
+    run.args(extra_args)
         .stdin(lines(count))
         .output()?
         .success()
@@ -340,8 +340,7 @@ fn count_distinct_values(java: &Java, broker: &Broker, topic: &str) -> Result<us
     Ok(values.len())
 }
 
-// RENAME console console_round_trip
-fn console(java: &Java, broker: &mut Broker, _: &str) -> Result<(), Failure> {
+fn console_round_trip(java: &Java, broker: &mut Broker, _: &str) -> Result<(), Failure> {
     console_produce(java, broker, TOPIC, 1000, &[])?;
     let values = count_distinct_values(java, broker, TOPIC)?;
     expect(values == 1000, format!("{values} of 1000 values came back"))
@@ -357,7 +356,7 @@ fn check_offset_sum(
     time: &str,
     expected: i64,
 ) -> Result<(), Failure> {
-    let text = offsets(java, broker, time).output()?.success()?.text();
+    let text = offsets_tool(java, broker, time).output()?.success()?.text();
     let offset = |line: &str| {
         line.rsplit(':')
             .next()
@@ -385,7 +384,7 @@ fn console_group(java: &Java, broker: &mut Broker, _: &str) -> Result<(), Failur
 }
 
 fn describe_group(java: &Java, broker: &mut Broker, _: &str) -> Result<(), Failure> {
-    let output = groups(java, broker)
+    let output = groups_tool(java, broker)
         .args(["--describe", "--group", "tools-group"])
         .output()?
         .success()?;
@@ -395,15 +394,16 @@ fn describe_group(java: &Java, broker: &mut Broker, _: &str) -> Result<(), Failu
         .filter(|line| line.starts_with("tools-group"))
         .map(|line| line.split_whitespace().collect())
         .collect();
-    let lag_of = |row: &Vec<&str>| row.get(5).copied() == Some("0");
+    let has_no_lag = |row: &Vec<&str>| row.get(5).copied() == Some("0");
     expect(
-        rows.len() == 5 && rows.iter().all(lag_of),
+        rows.len() == 5 && rows.iter().all(has_no_lag),
         format!("described as {text:?}"),
     )
 }
 
 fn reset_group(java: &Java, broker: &mut Broker, _: &str) -> Result<(), Failure> {
-    let run = groups(java, broker).args(["--reset-offsets", "--to-earliest", "--topic", TOPIC]);
+    let run =
+        groups_tool(java, broker).args(["--reset-offsets", "--to-earliest", "--topic", TOPIC]);
     let output = run
         .args(["--group", "tools-group", "--execute"])
         .output()?
@@ -430,8 +430,7 @@ fn config_tool(java: &Java, broker: &Broker) -> Run {
         .args(["--entity-name", TOPIC])
 }
 
-// RENAME configs alter_and_describe_configs
-fn configs(java: &Java, broker: &mut Broker, _: &str) -> Result<(), Failure> {
+fn alter_and_describe_configs(java: &Java, broker: &mut Broker, _: &str) -> Result<(), Failure> {
     let change = [
         "--alter",
         "--add-config",
@@ -469,7 +468,7 @@ fn delete_records(java: &Java, broker: &mut Broker, _: &str) -> Result<(), Failu
 fn producer_perf(java: &Java, broker: &mut Broker, _: &str) -> Result<(), Failure> {
     let bootstrap = format!("bootstrap.servers={}", broker.bootstrap());
     let run = java
-        .run(&format!("{TOOLS}.ProducerPerformance"))
+        .run(&format!("{TOOLS_PACKAGE}.ProducerPerformance"))
         .args(["--topic", TOPIC]);
     let run = run.args([
         "--num-records",
@@ -485,8 +484,7 @@ fn producer_perf(java: &Java, broker: &mut Broker, _: &str) -> Result<(), Failur
     )
 }
 
-// RENAME verifiable verifiable_round_trip
-fn verifiable(java: &Java, broker: &mut Broker, unique: &str) -> Result<(), Failure> {
+fn verifiable_round_trip(java: &Java, broker: &mut Broker, unique: &str) -> Result<(), Failure> {
     let run = tool(java, broker, "VerifiableProducer").args([
         "--topic",
         unique,
@@ -510,9 +508,8 @@ fn verifiable(java: &Java, broker: &mut Broker, unique: &str) -> Result<(), Fail
     expect(sum == 5000, format!("{sum} of 5000 were consumed"))
 }
 
-// RENAME delete delete_topic
-fn delete(java: &Java, broker: &mut Broker, _: &str) -> Result<(), Failure> {
-    topics(java, broker)
+fn delete_topic(java: &Java, broker: &mut Broker, _: &str) -> Result<(), Failure> {
+    topics_tool(java, broker)
         .args(["--delete"])
         .output()?
         .success()?;
@@ -529,7 +526,3 @@ fn delete(java: &Java, broker: &mut Broker, _: &str) -> Result<(), Failure> {
         expect(std::time::Instant::now() < end, "still listed")?;
     }
 }
-// RENAME all gone stopped
-// RENAME all up running
-// RENAME all lag_of has_no_lag
-// RENAME all more extra_args

@@ -60,7 +60,7 @@ const CHECKS: [Check<Kcat>; 15] = [
     },
     Check {
         name: "an idempotent producer keeps order",
-        run: idempotent,
+        run: idempotent_round_trip,
     },
     Check {
         name: "acks=0",
@@ -88,7 +88,7 @@ const CHECKS: [Check<Kcat>; 15] = [
     },
     Check {
         name: "a group consumes and comes back",
-        run: group,
+        run: group_resumes_from_commit,
     },
     Check {
         name: "kill -9 loses nothing that was acknowledged",
@@ -96,8 +96,7 @@ const CHECKS: [Check<Kcat>; 15] = [
     },
 ];
 
-// RENAME numbers number_lines
-pub(crate) fn numbers(from: usize, to: usize) -> String {
+pub(crate) fn number_lines(from: usize, to: usize) -> String {
     (from..to).map(|n| format!("{n}\n")).collect()
 }
 
@@ -116,14 +115,16 @@ pub(crate) fn produce(
     run.stdin(text).output().and_then(Output::success).map(drop)
 }
 
-// RENAME reader consumer_command
-fn reader(kcat: &Kcat, broker: &Broker, topic: &str) -> Run {
+fn consumer_command(kcat: &Kcat, broker: &Broker, topic: &str) -> Run {
     kcat.run(&broker.bootstrap())
         .args(["-C", "-t", topic, "-o", "beginning", "-e", "-q"])
 }
 
 pub(crate) fn consume(kcat: &Kcat, broker: &Broker, topic: &str) -> Result<String, Failure> {
-    Ok(reader(kcat, broker, topic).output()?.success()?.text())
+    Ok(consumer_command(kcat, broker, topic)
+        .output()?
+        .success()?
+        .text())
 }
 
 fn sorted(text: &str) -> Vec<&str> {
@@ -132,15 +133,14 @@ fn sorted(text: &str) -> Vec<&str> {
     lines
 }
 
-// RENAME local wanted expected_lines
-fn expect_same_lines(got: &str, expected: &str) -> Result<(), Failure> {
-    let (got, wanted) = (sorted(got), sorted(expected));
+fn expect_same_lines(actual: &str, expected: &str) -> Result<(), Failure> {
+    let (actual, expected_lines) = (sorted(actual), sorted(expected));
     expect(
-        got == wanted,
+        actual == expected_lines,
         format!(
             "the {} consumed lines differ from the {} produced lines",
-            got.len(),
-            wanted.len()
+            actual.len(),
+            expected_lines.len()
         ),
     )
 }
@@ -171,15 +171,14 @@ fn metadata(kcat: &Kcat, broker: &mut Broker, topic: &str) -> Result<(), Failure
 }
 
 fn round_trip(kcat: &Kcat, broker: &Broker, topic: &str, codec: &str) -> Result<(), Failure> {
-    let text = numbers(0, 10_000);
+    let text = number_lines(0, 10_000);
     let codec = format!("compression.codec={codec}");
     produce(kcat, broker, topic, &text, &[&codec, "acks=all"])?;
     expect_same_lines(&consume(kcat, broker, topic)?, &text)
 }
 
-// RENAME idempotent idempotent_round_trip
-fn idempotent(kcat: &Kcat, broker: &mut Broker, topic: &str) -> Result<(), Failure> {
-    let text = numbers(0, 20_000);
+fn idempotent_round_trip(kcat: &Kcat, broker: &mut Broker, topic: &str) -> Result<(), Failure> {
+    let text = number_lines(0, 20_000);
     let run = kcat
         .run(&broker.bootstrap())
         .args(["-P", "-t", topic, "-p", "1"]);
@@ -196,18 +195,17 @@ fn idempotent(kcat: &Kcat, broker: &mut Broker, topic: &str) -> Result<(), Failu
     )
 }
 
-// RENAME local wanted expected
 fn with_acks(kcat: &Kcat, broker: &Broker, topic: &str, acks: &str) -> Result<(), Failure> {
-    let text = numbers(0, 1000);
+    let text = number_lines(0, 1000);
     // Create the topic first, because an unacknowledged record for a missing topic may be lost.
     produce(kcat, broker, topic, "first\n", &["acks=all"])?;
     produce(kcat, broker, topic, &text, &[&format!("acks={acks}")])?;
-    let end = std::time::Instant::now() + std::time::Duration::from_secs(20);
+    let deadline = std::time::Instant::now() + std::time::Duration::from_secs(20);
     loop {
-        let got = consume(kcat, broker, topic)?;
-        let wanted = format!("first\n{text}");
-        if got.lines().count() == 1001 || std::time::Instant::now() > end {
-            return expect_same_lines(&got, &wanted);
+        let actual = consume(kcat, broker, topic)?;
+        let expected = format!("first\n{text}");
+        if actual.lines().count() == 1001 || std::time::Instant::now() > deadline {
+            return expect_same_lines(&actual, &expected);
         }
     }
 }
@@ -218,11 +216,11 @@ fn record_fields(kcat: &Kcat, broker: &mut Broker, topic: &str) -> Result<(), Fa
         "-P", "-t", topic, "-p", "0", "-K", ":", "-Z", "-H", "a=1", "-H", "b=2",
     ]);
     run.stdin("key:value\nempty:\n").output()?.success()?;
-    let run = reader(kcat, broker, topic).args(["-f", "%k|%S|%h\n"]);
-    let got = run.output()?.success()?.text();
+    let run = consumer_command(kcat, broker, topic).args(["-f", "%k|%S|%h\n"]);
+    let actual = run.output()?.success()?.text();
     expect(
-        got == "key|5|a=1,b=2\nempty|-1|a=1,b=2\n",
-        format!("got {got:?}"),
+        actual == "key|5|a=1,b=2\nempty|-1|a=1,b=2\n",
+        format!("got {actual:?}"),
     )
 }
 
@@ -237,17 +235,16 @@ fn empty_partition(kcat: &Kcat, broker: &mut Broker, topic: &str) -> Result<(), 
     let output = run.timeout_seconds(20).output()?.success()?;
     expect(output.stdout.is_empty(), "an empty partition has records")?;
     expect(
-        output.all().contains("Reached end of topic"),
+        output.combined_text().contains("Reached end of topic"),
         "the end was not reached",
     )
 }
 
-// RENAME local wanted expected
 fn offsets_by_timestamp(kcat: &Kcat, broker: &mut Broker, topic: &str) -> Result<(), Failure> {
     let run = kcat
         .run(&broker.bootstrap())
         .args(["-P", "-t", topic, "-p", "0"]);
-    run.stdin(numbers(0, 10)).output()?.success()?;
+    run.stdin(number_lines(0, 10)).output()?.success()?;
     let offset = |time: &str| -> Result<String, Failure> {
         let query = format!("{topic}:0:{time}");
         let output = kcat
@@ -263,11 +260,11 @@ fn offsets_by_timestamp(kcat: &Kcat, broker: &mut Broker, topic: &str) -> Result
             .trim()
             .to_owned())
     };
-    let answers = (offset("-1")?, offset("-2")?, offset("1000")?);
-    let wanted = ("10".to_owned(), "0".to_owned(), "0".to_owned());
+    let offsets = (offset("-1")?, offset("-2")?, offset("1000")?);
+    let expected = ("10".to_owned(), "0".to_owned(), "0".to_owned());
     expect(
-        answers == wanted,
-        format!("offsets for latest, earliest and timestamp 1000: {answers:?}"),
+        offsets == expected,
+        format!("offsets for latest, earliest and timestamp 1000: {offsets:?}"),
     )
 }
 
@@ -275,22 +272,21 @@ fn from_offset(kcat: &Kcat, broker: &mut Broker, topic: &str) -> Result<(), Fail
     let run = kcat
         .run(&broker.bootstrap())
         .args(["-P", "-t", topic, "-p", "0"]);
-    run.stdin(numbers(0, 100)).output()?.success()?;
+    run.stdin(number_lines(0, 100)).output()?.success()?;
     for (start, first) in [("40", 40), ("-5", 95), ("beginning", 0)] {
         let run = kcat
             .run(&broker.bootstrap())
             .args(["-C", "-t", topic, "-p", "0", "-e", "-q"]);
-        let got = run.args(["-o", start]).output()?.success()?.text();
+        let actual = run.args(["-o", start]).output()?.success()?.text();
         expect(
-            got == numbers(first, 100),
-            format!("from {start}: {} lines", got.lines().count()),
+            actual == number_lines(first, 100),
+            format!("from {start}: {} lines", actual.lines().count()),
         )?;
     }
     Ok(())
 }
 
-// RENAME group group_resumes_from_commit
-fn group(kcat: &Kcat, broker: &mut Broker, topic: &str) -> Result<(), Failure> {
+fn group_resumes_from_commit(kcat: &Kcat, broker: &mut Broker, topic: &str) -> Result<(), Failure> {
     let member = |count: &str| -> Result<String, Failure> {
         let run = kcat
             .run(&broker.bootstrap())
@@ -304,22 +300,25 @@ fn group(kcat: &Kcat, broker: &mut Broker, topic: &str) -> Result<(), Failure> {
         ]);
         Ok(run.output()?.success()?.text())
     };
-    produce(kcat, broker, topic, &numbers(0, 100), &[])?;
-    expect_same_lines(&member("100")?, &numbers(0, 100))?;
-    produce(kcat, broker, topic, &numbers(100, 150), &[])?;
-    expect_same_lines(&member("50")?, &numbers(100, 150))
+    produce(kcat, broker, topic, &number_lines(0, 100), &[])?;
+    expect_same_lines(&member("100")?, &number_lines(0, 100))?;
+    produce(kcat, broker, topic, &number_lines(100, 150), &[])?;
+    expect_same_lines(&member("50")?, &number_lines(100, 150))
 }
 
 /// Checks that acknowledged records survive `kill -9` and a restart.
 pub(crate) fn survives_kill(kcat: &Kcat, broker: &mut Broker, topic: &str) -> Result<(), Failure> {
-    let text = numbers(0, 20_000);
+    let text = number_lines(0, 20_000);
     produce(kcat, broker, topic, &text, &["acks=all"])?;
     broker.kill();
     broker.start_and_wait()?;
     expect_same_lines(&consume(kcat, broker, topic)?, &text)?;
-    produce(kcat, broker, topic, &numbers(20_000, 20_100), &["acks=all"])?;
-    expect_same_lines(&consume(kcat, broker, topic)?, &numbers(0, 20_100))
+    produce(
+        kcat,
+        broker,
+        topic,
+        &number_lines(20_000, 20_100),
+        &["acks=all"],
+    )?;
+    expect_same_lines(&consume(kcat, broker, topic)?, &number_lines(0, 20_100))
 }
-// RENAME all answers offsets
-// RENAME all got actual
-// RENAME all end deadline

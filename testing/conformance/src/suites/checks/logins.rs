@@ -3,7 +3,7 @@
 use super::authorization::AuthorizationServer;
 use super::{Clients, expect};
 use crate::Failure;
-use crate::harness::brokers::{Broker, Kind};
+use crate::harness::brokers::{Broker, BrokerKind};
 use crate::harness::process::{Output, Run};
 use crate::report::Outcome;
 use crate::target;
@@ -23,8 +23,7 @@ const BEARER: &str = "OAUTHBEARER";
 const MAX_OUTPUT_CHARS: usize = 300;
 
 /// Builds a client command from the mechanism, user and password.
-// RENAME Program ClientCommandBuilder
-type Program<'a> = Box<dyn Fn(&str, &str, &str) -> Run + 'a>;
+type ClientCommandBuilder<'a> = Box<dyn Fn(&str, &str, &str) -> Run + 'a>;
 
 /// Starts a broker of the same implementation with SASL enabled and runs all clients against it.
 pub(super) fn suite(clients: &Clients, broker: &mut Broker) -> Vec<Outcome> {
@@ -33,10 +32,10 @@ pub(super) fn suite(clients: &Clients, broker: &mut Broker) -> Vec<Outcome> {
         Err(missing) => return vec![Outcome::skipped("logins", missing)],
     };
     let server = AuthorizationServer::start(&target().join("brokers"));
-    let started = server.and_then(|server| Ok((start(broker, &server)?, server)));
+    let started = server.and_then(|server| Ok((start_sasl_broker(broker, &server)?, server)));
     let (secure, server) = match started {
         Ok(started) => started,
-        Err(why) => return vec![Outcome::of::<()>("logins: a broker with SASL", Err(why))],
+        Err(reason) => return vec![Outcome::of::<()>("logins: a broker with SASL", Err(reason))],
     };
     let mut outcomes = vec![Outcome::of(
         "logins: kafka-configs makes users of SCRAM",
@@ -55,8 +54,8 @@ pub(super) fn suite(clients: &Clients, broker: &mut Broker) -> Vec<Outcome> {
                     ("wrong", "REFUSED", "a wrong password"),
                 ],
             };
-            for (password, expected, what) in passwords {
-                let name = format!("logins: {client}, {mechanism}, {what}");
+            for (password, expected, description) in passwords {
+                let name = format!("logins: {client}, {mechanism}, {description}");
                 outcomes.push(match &program {
                     Ok(program) => {
                         let run = program(mechanism, USER, password).timeout_seconds(60);
@@ -74,17 +73,16 @@ pub(super) fn suite(clients: &Clients, broker: &mut Broker) -> Vec<Outcome> {
     outcomes
 }
 
-// RENAME start start_sasl_broker
-fn start(template: &Broker, server: &AuthorizationServer) -> Result<Broker, Failure> {
+fn start_sasl_broker(template: &Broker, server: &AuthorizationServer) -> Result<Broker, Failure> {
     let plain = format!(
         "listener.name.plaintext.plain.sasl.jaas.config={PLAIN} username=\"admin\" \
          password=\"admin-secret\" user_admin=\"admin-secret\" user_{USER}=\"{PASSWORD}\";"
     );
-    let of_scram =
+    let scram_setting =
         |hash: &str| format!("listener.name.plaintext.scram-sha-{hash}.sasl.jaas.config={SCRAM};");
-    let of_mechanisms = [
-        of_scram("256"),
-        of_scram("512"),
+    let mechanism_settings = [
+        scram_setting("256"),
+        scram_setting("512"),
         format!("listener.name.plaintext.oauthbearer.sasl.jaas.config={OAUTH};"),
         "listener.name.plaintext.oauthbearer.sasl.server.callback.handler.class=org.apache.kafka.\
          common.security.oauthbearer.OAuthBearerValidatorCallbackHandler"
@@ -100,13 +98,13 @@ fn start(template: &Broker, server: &AuthorizationServer) -> Result<Broker, Fail
         "sasl.mechanism.inter.broker.protocol=PLAIN",
         &plain,
     ];
-    settings.extend(of_mechanisms.iter().map(String::as_str));
+    settings.extend(mechanism_settings.iter().map(String::as_str));
     // Kafka reads this setting only from a JVM system property.
     let kind = match template.kind() {
-        Kind::Kafka(java) => Kind::Kafka(
+        BrokerKind::Kafka(java) => BrokerKind::Kafka(
             java.with_option(format!("-D{ALLOW_LIST_PROPERTY}.urls={}", server.jwks_url)),
         ),
-        ours @ Kind::Highwater(_) => ours.clone(),
+        ours @ BrokerKind::Highwater(_) => ours.clone(),
     };
     Broker::start(kind, &settings)
 }
@@ -159,40 +157,49 @@ fn create_scram_users(java: &Java, broker: &Broker) -> Result<(), Failure> {
 fn programs<'a>(
     clients: &'a Clients,
     broker: &'a Broker,
-) -> Vec<(&'static str, Result<Program<'a>, Missing>)> {
+) -> Vec<(&'static str, Result<ClientCommandBuilder<'a>, Missing>)> {
     let bootstrap = broker.bootstrap();
-    let java = clients.java.as_ref().map(|java| -> Program<'a> {
-        Box::new(move |mechanism, user, password| {
-            let file = write_client_config(broker, mechanism, user, password);
-            let token = token_file(broker);
-            let java = java
-                .with_option(format!("-D{ALLOW_LIST_PROPERTY}.urls=file://{token}"))
-                .with_option(format!("-D{ALLOW_LIST_PROPERTY}.files={token}"));
-            java.run("org.apache.kafka.tools.TopicCommand")
-                .args(["--bootstrap-server", &broker.bootstrap()])
-                .args(["--command-config", &file, "--list"])
-        })
-    });
-    let of_go = |word: &'static str| {
-        let bootstrap = bootstrap.clone();
-        clients.go.as_ref().map(move |go| -> Program<'a> {
+    let java = clients
+        .java
+        .as_ref()
+        .map(|java| -> ClientCommandBuilder<'a> {
             Box::new(move |mechanism, user, password| {
-                go.run().args([word, &bootstrap, mechanism, user, password])
+                let file = write_client_config(broker, mechanism, user, password);
+                let token = token_file(broker);
+                let java = java
+                    .with_option(format!("-D{ALLOW_LIST_PROPERTY}.urls=file://{token}"))
+                    .with_option(format!("-D{ALLOW_LIST_PROPERTY}.files={token}"));
+                java.run("org.apache.kafka.tools.TopicCommand")
+                    .args(["--bootstrap-server", &broker.bootstrap()])
+                    .args(["--command-config", &file, "--list"])
             })
-        })
+        });
+    let go_program = |word: &'static str| {
+        let bootstrap = bootstrap.clone();
+        clients
+            .go
+            .as_ref()
+            .map(move |go| -> ClientCommandBuilder<'a> {
+                Box::new(move |mechanism, user, password| {
+                    go.run().args([word, &bootstrap, mechanism, user, password])
+                })
+            })
     };
-    let of_python = |word: &'static str| {
+    let python_program = |word: &'static str| {
         let bootstrap = bootstrap.clone();
-        clients.python.as_ref().map(move |python| -> Program<'a> {
-            Box::new(move |mechanism, user, password| {
-                let words = [word, &bootstrap, mechanism, user, password];
-                python.run("login.py").args(words)
+        clients
+            .python
+            .as_ref()
+            .map(move |python| -> ClientCommandBuilder<'a> {
+                Box::new(move |mechanism, user, password| {
+                    let words = [word, &bootstrap, mechanism, user, password];
+                    python.run("login.py").args(words)
+                })
             })
-        })
     };
     let node = {
         let bootstrap = bootstrap.clone();
-        tools::node().map(move |node| -> Program<'a> {
+        tools::node().map(move |node| -> ClientCommandBuilder<'a> {
             Box::new(move |mechanism, user, password| {
                 let words = [&*bootstrap, mechanism, user, password];
                 node.run("login.js").args(words)
@@ -201,13 +208,16 @@ fn programs<'a>(
     };
     vec![
         ("java", java.map_err(Clone::clone)),
-        ("librdkafka", of_python("confluent").map_err(Clone::clone)),
-        ("franz-go", of_go("login").map_err(Clone::clone)),
+        (
+            "librdkafka",
+            python_program("confluent").map_err(Clone::clone),
+        ),
+        ("franz-go", go_program("login").map_err(Clone::clone)),
         (
             "kafka-python",
-            of_python("kafka-python").map_err(Clone::clone),
+            python_program("kafka-python").map_err(Clone::clone),
         ),
-        ("sarama", of_go("login-sarama").map_err(Clone::clone)),
+        ("sarama", go_program("login-sarama").map_err(Clone::clone)),
         ("kafkajs", node),
     ]
 }
@@ -215,28 +225,19 @@ fn programs<'a>(
 /// Checks that the client was accepted (`IN`) or rejected (`REFUSED`) as expected. The Java tools
 /// report a rejection with their own messages.
 fn expect_authentication(output: &Output, expected: &str) -> Result<(), Failure> {
-    let text = output.all();
-    let is_refused = [
+    let text = output.combined_text();
+    let is_rejected = [
         "REFUSED",
         "SaslAuthenticationException",
         "Authentication failed",
     ]
     .iter()
     .any(|words| text.contains(words));
-    let said = match (output.is_success(), is_refused) {
+    let actual = match (output.is_success(), is_rejected) {
         (_, true) => "REFUSED",
         (true, false) => "IN",
         (false, false) => return Err(output.failure_message()),
     };
-    let shown: String = text.chars().take(MAX_OUTPUT_CHARS).collect();
-    expect(said == expected, format!("{said}: {shown}"))
+    let excerpt: String = text.chars().take(MAX_OUTPUT_CHARS).collect();
+    expect(actual == expected, format!("{actual}: {excerpt}"))
 }
-// RENAME all what description
-// RENAME all of_scram scram_setting
-// RENAME all of_mechanisms mechanism_settings
-// RENAME all of_go go_program
-// RENAME all of_python python_program
-// RENAME all is_refused is_rejected
-// RENAME all said actual
-// RENAME all shown excerpt
-// RENAME all why reason

@@ -80,14 +80,12 @@ pub(crate) fn kcat_smoke(kcat: &Kcat, broker: &mut Broker) -> Vec<Outcome> {
 }
 
 /// Runs the protocol-level checks of fetch sessions.
-// RENAME fetch run_fetch_checks
-pub(crate) fn fetch(broker: &mut Broker) -> Vec<Outcome> {
+pub(crate) fn run_fetch_checks(broker: &mut Broker) -> Vec<Outcome> {
     fetch::suite(broker)
 }
 
 /// Runs the malformed-input checks, which are part of the smoke test.
-// RENAME bad_input run_bad_input_checks
-pub(crate) fn bad_input(broker: &mut Broker) -> Vec<Outcome> {
+pub(crate) fn run_bad_input_checks(broker: &mut Broker) -> Vec<Outcome> {
     bad_input::suite(broker)
 }
 
@@ -95,7 +93,7 @@ pub(crate) fn bad_input(broker: &mut Broker) -> Vec<Outcome> {
 pub(crate) fn program_outcomes(client: &str, output: Result<Output, Failure>) -> Vec<Outcome> {
     let output = match output {
         Ok(output) => output,
-        Err(why) => return vec![Outcome::of::<()>(client, Err(why))],
+        Err(reason) => return vec![Outcome::of::<()>(client, Err(reason))],
     };
     let mut outcomes = parse(client, &output.text());
     if !output.is_success() || outcomes.is_empty() {
@@ -104,4 +102,3 @@ pub(crate) fn program_outcomes(client: &str, output: Result<Output, Failure>) ->
     }
     outcomes
 }
-// RENAME all why reason

@@ -72,8 +72,7 @@ pub(crate) struct BatchSpec {
 
 impl BatchSpec {
     #[must_use]
-    // RENAME count record_count
-    pub(crate) fn count(&self) -> i32 {
+    pub(crate) fn record_count(&self) -> i32 {
         match self.codec {
             Codec::WrittenBy(JAVA, _) => 200,
             Codec::WrittenBy(..) => 20,
@@ -83,15 +82,14 @@ impl BatchSpec {
 
     /// Encodes the batch with timestamps relative to `now`, and with the given producer and base
     /// sequence, if any. Fails if encoding fails or a captured batch is missing.
-    // RENAME bytes encode
-    pub(crate) fn bytes(
+    pub(crate) fn encode(
         &self,
         now: i64,
         producer: Option<(Producer, i32)>,
     ) -> Result<Bytes, Failure> {
         let mut bytes = match self.codec {
             Codec::WrittenBy(library, codec) => captured_batch(library, codec, now)?,
-            _ => self.encoded(now)?,
+            _ => self.encode_records(now)?,
         };
         if let Some((producer, sequence)) = producer {
             let fields = bytes
@@ -113,8 +111,7 @@ impl BatchSpec {
         Ok(bytes.into())
     }
 
-    // RENAME encoded encode_records
-    fn encoded(&self, now: i64) -> Result<Vec<u8>, Failure> {
+    fn encode_records(&self, now: i64) -> Result<Vec<u8>, Failure> {
         let records: Vec<Record> = self
             .records
             .iter()
@@ -151,7 +148,7 @@ impl BatchSpec {
         };
         let mut bytes = BytesMut::new();
         let compress = |plain: &mut BytesMut, out: &mut BytesMut, codec: Compression| {
-            out.extend_from_slice(&compressed(plain, codec)?);
+            out.extend_from_slice(&compress_with(plain, codec)?);
             Ok(())
         };
         RecordBatchEncoder::encode_with_custom_compression(
@@ -165,8 +162,7 @@ impl BatchSpec {
     }
 }
 
-// RENAME compressed compress_with
-fn compressed(plain: &[u8], codec: Compression) -> std::io::Result<Vec<u8>> {
+fn compress_with(plain: &[u8], codec: Compression) -> std::io::Result<Vec<u8>> {
     match codec {
         Compression::None => Ok(plain.to_vec()),
         Compression::Gzip => {
@@ -206,9 +202,9 @@ fn captured_batch(library: &str, codec: &str, now: i64) -> Result<Vec<u8>, Failu
     }
     // Shift the header timestamps to `now` so that retention does not delete the segment. Records
     // store only deltas.
-    let newest = timestamp(&bytes, MAX_TIMESTAMP_AT);
+    let newest = read_timestamp(&bytes, MAX_TIMESTAMP_AT);
     for at in [BASE_TIMESTAMP_AT, MAX_TIMESTAMP_AT] {
-        let moved = timestamp(&bytes, at) + now - newest;
+        let moved = read_timestamp(&bytes, at) + now - newest;
         if let Some(field) = bytes.get_mut(at..at + 8) {
             field.copy_from_slice(&moved.to_be_bytes());
         }
@@ -217,8 +213,7 @@ fn captured_batch(library: &str, codec: &str, now: i64) -> Result<Vec<u8>, Failu
     Ok(bytes)
 }
 
-// RENAME timestamp read_timestamp
-fn timestamp(batch: &[u8], at: usize) -> i64 {
+fn read_timestamp(batch: &[u8], at: usize) -> i64 {
     let field = batch
         .get(at..at + 8)
         .and_then(|field| field.try_into().ok());
@@ -250,20 +245,19 @@ mod tests {
                 key: Some(1),
                 value_bytes: 100,
             };
-            let shape = BatchSpec {
+            let spec = BatchSpec {
                 codec,
                 records: vec![record; 3],
                 defect: None,
             };
             let producer = Producer { id: 77, epoch: 2 };
-            let bytes = shape.bytes(1000, Some((producer, 9))).expect("bytes");
-            let batch = Batch::first(&bytes).expect("a batch");
+            let bytes = spec.encode(1000, Some((producer, 9))).expect("bytes");
+            let batch = Batch::parse_first(&bytes).expect("a batch");
             batch.verify_crc().expect("a good checksum");
             assert_eq!(batch.header().producer_id.0, 77, "{codec:?}");
             assert_eq!(batch.header().base_sequence, 9, "{codec:?}");
             let read = batch.records(1 << 20).expect("records").count();
-            assert_eq!(i32::try_from(read), Ok(shape.count()), "{codec:?}");
+            assert_eq!(i32::try_from(read), Ok(spec.record_count()), "{codec:?}");
         }
     }
 }
-// RENAME all shape spec

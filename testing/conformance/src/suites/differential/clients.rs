@@ -12,7 +12,7 @@ use kafka_protocol::messages::{
 use super::connection::RawConnection;
 use super::context::{RunContext, TOPICS};
 use super::normalization::normalize;
-use super::requests::{frame, request};
+use super::requests::{encode_frame, request};
 use super::response::{Exchange, RequestOutcome, decode, to_tree, update_context};
 use super::spec::{Corruption, RequestSpec, Step};
 use crate::Failure;
@@ -60,19 +60,26 @@ impl Clients {
                 Step::Corrupted {
                     broker,
                     version,
-                    spec: ask,
-                    corruption: damage,
+                    spec: request_spec,
+                    corruption,
                 },
-            ] => self.send_corrupted(broker % self.brokers.len(), *version, ask, *damage),
+            ] => self.send_corrupted(
+                broker % self.brokers.len(),
+                *version,
+                request_spec,
+                *corruption,
+            ),
             [Step::Send { client, broker, .. }, ..] => {
-                let asks = steps.iter().filter_map(|step| match step {
+                let requests = steps.iter().filter_map(|step| match step {
                     Step::Send {
-                        version, spec: ask, ..
-                    } => Some((*version, ask)),
+                        version,
+                        spec: request_spec,
+                        ..
+                    } => Some((*version, request_spec)),
                     Step::Join(_) | Step::Compact(_) | Step::Corrupted { .. } => None,
                 });
-                let asks: Vec<(i16, &RequestSpec)> = asks.collect();
-                self.send(*client, broker % self.brokers.len(), &asks)
+                let requests: Vec<(i16, &RequestSpec)> = requests.collect();
+                self.send(*client, broker % self.brokers.len(), &requests)
             }
             _ => Ok(Vec::new()),
         }
@@ -85,7 +92,7 @@ impl Clients {
         broker: usize,
     ) -> Result<RawConnection, Failure> {
         match self.connections.remove(&(client, broker)) {
-            Some(link) => Ok(link),
+            Some(connection) => Ok(connection),
             None => RawConnection::open(self.brokers[broker]),
         }
     }
@@ -108,25 +115,28 @@ impl Clients {
         specs: &[(i16, &RequestSpec)],
     ) -> Result<Vec<Exchange>, Failure> {
         let mut connection = self.take_connection(client, broker)?;
-        for (version, ask) in specs {
-            let request = request(ask, *version, client, &self.context)?;
-            connection.send_request(ask.key(), *version, &request)?;
+        for (version, request_spec) in specs {
+            let request = request(request_spec, *version, client, &self.context)?;
+            connection.send_request(request_spec.key(), *version, &request)?;
         }
         let mut is_open = true;
         let mut exchanges = Vec::new();
-        for (version, ask) in specs.iter().filter(|(_, ask)| ask.expects_response()) {
-            let answer = self.read_response(&mut connection, client, *version, ask);
-            is_open &= !matches!(answer, RequestOutcome::Closed | RequestOutcome::TimedOut);
-            let mut answered = Exchange::new(ask.key(), *version, answer);
-            if ask.queries_max_timestamp(&self.context.deleted) {
-                answered.request.insert_str(0, "newest-");
+        for (version, request_spec) in specs
+            .iter()
+            .filter(|(_, request_spec)| request_spec.expects_response())
+        {
+            let result = self.read_response(&mut connection, client, *version, request_spec);
+            is_open &= !matches!(result, RequestOutcome::Closed | RequestOutcome::TimedOut);
+            let mut exchange = Exchange::new(request_spec.key(), *version, result);
+            if request_spec.queries_max_timestamp(&self.context.truncated_partitions) {
+                exchange.request.insert_str(0, "newest-");
             }
-            exchanges.push(answered);
+            exchanges.push(exchange);
         }
         // A broker reports a failed `acks=0` produce by closing the connection, so probe for that.
         if is_open && exchanges.len() < specs.len() {
-            let alive = RequestKind::ApiVersions(ApiVersionsRequest::default());
-            if connection.call(ApiKey::ApiVersions, 0, &alive).is_err() {
+            let probe = RequestKind::ApiVersions(ApiVersionsRequest::default());
+            if connection.call(ApiKey::ApiVersions, 0, &probe).is_err() {
                 exchanges.push(Exchange::new(ApiKey::Produce, -1, RequestOutcome::Closed));
                 is_open = false;
             }
@@ -143,18 +153,18 @@ impl Clients {
         broker: usize,
         version: i16,
         spec: &RequestSpec,
-        damage: Corruption,
+        corruption: Corruption,
     ) -> Result<Vec<Exchange>, Failure> {
         let request = request(spec, version, 0, &self.context)?;
-        let mut frame = frame(spec.key(), version, 1, &request)?.to_vec();
-        damage.apply(&mut frame);
+        let mut frame = encode_frame(spec.key(), version, 1, &request)?.to_vec();
+        corruption.apply(&mut frame);
         let mut connection = RawConnection::open(self.brokers[broker])?;
         connection.send_frame(&frame);
         let outcome = match (
             connection.receive(),
-            damage.response_version(spec.key(), version),
+            corruption.response_version(spec.key(), version),
         ) {
-            (Err(answer), _) => answer,
+            (Err(result), _) => result,
             // Decoding with the wrong version could allocate an unbounded amount of memory.
             (Ok(_), None) => RequestOutcome::Unreadable(OTHER_VERSION.to_owned()),
             (Ok(frame), Some(version)) => match decode(spec.key(), version, frame) {
@@ -180,7 +190,7 @@ impl Clients {
     ) -> RequestOutcome {
         let frame = match connection.receive() {
             Ok(frame) => frame,
-            Err(answer) => return answer,
+            Err(result) => return result,
         };
         match decode(spec.key(), version, frame) {
             Ok(response) => {
@@ -190,14 +200,14 @@ impl Clients {
                 if is_transaction {
                     update_context(&mut self.context, client, spec, &response);
                 }
-                let answer =
+                let result =
                     RequestOutcome::Message(normalize(to_tree(response.clone()), &self.context));
                 if !is_transaction {
                     update_context(&mut self.context, client, spec, &response);
                 }
-                answer
+                result
             }
-            Err(why) => RequestOutcome::Unreadable(why),
+            Err(reason) => RequestOutcome::Unreadable(reason),
         }
     }
 
@@ -216,8 +226,9 @@ impl Clients {
             return Err("no metadata".to_owned());
         };
         for topic in response.topics.iter().filter(|topic| topic.error_code == 0) {
-            let is_it = |number: &u8| topic.name == Some(TopicName(self.context.topic(*number)));
-            if let Some(number) = (0..TOPICS).find(is_it) {
+            let matches_topic =
+                |number: &u8| topic.name == Some(TopicName(self.context.topic(*number)));
+            if let Some(number) = (0..TOPICS).find(matches_topic) {
                 self.context
                     .topics
                     .insert(number, topic.topic_id.to_string());
@@ -226,12 +237,3 @@ impl Clients {
         Ok(())
     }
 }
-// RENAME all ask request_spec
-// RENAME all asks requests
-// RENAME all damage corruption
-// RENAME all link connection
-// RENAME all answer result
-// RENAME all answered exchange
-// RENAME all is_it matches_topic
-// RENAME all alive probe
-// RENAME all why reason

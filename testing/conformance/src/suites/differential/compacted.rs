@@ -37,7 +37,7 @@ impl Clients {
         let address = self.brokers.first().ok_or("no broker")?.to_string();
         let admin = Admin::of(self.brokers.iter().map(ToString::to_string).collect());
         let codec = random.choose(&["producer", "producer", "uncompressed", "gzip", "zstd"]);
-        let new = NewTopic::placed(&topic, &[&[0]])
+        let new = NewTopic::with_assignment(&topic, &[&[0]])
             .with("cleanup.policy", "compact")
             .with("segment.bytes", "1048576")
             .with("min.cleanable.dirty.ratio", "0")
@@ -46,7 +46,7 @@ impl Clients {
         let mut connection = Connection::open(&address)?;
         let mut codes = Vec::new();
         for number in 0..BATCHES {
-            let batch = updates(
+            let batch = random_update_batch(
                 random,
                 self.context.now + i64::try_from(number).unwrap_or(0),
             );
@@ -63,36 +63,35 @@ impl Clients {
             batch.append(now, Some(key.as_bytes()), Some(&filler), &[]);
             codes.push(produce(&mut connection, &topic, batch.build())?);
         }
-        let left = until(
+        let remaining = until(
             CLEAN_TIMEOUT,
             "the log of a compacted topic is clean",
             || {
-                let (mut keys, mut left, mut is_clean) = (BTreeSet::new(), Vec::new(), true);
+                let (mut keys, mut remaining, mut is_clean) = (BTreeSet::new(), Vec::new(), true);
                 read(&address, &topic, Offset(0), |record| {
                     if record.offset < end {
                         is_clean &= keys.insert(record.key.clone());
-                        left.push(Value::from_debug(&record));
+                        remaining.push(Value::from_debug(&record));
                     }
                 })?;
-                Ok(is_clean.then_some(left))
+                Ok(is_clean.then_some(remaining))
             },
         )?;
         admin.delete(&topic)?;
         let codes = codes.into_iter().map(Value::leaf).collect();
-        let answer = Value::fields([
+        let result = Value::fields([
             ("error_codes", Value::List(codes)),
-            ("records", Value::List(left)),
+            ("records", Value::List(remaining)),
         ]);
         Ok(vec![Exchange {
             request: format!("compacted-{:?} v9", ApiKey::Produce),
-            outcome: RequestOutcome::Message(answer),
+            outcome: RequestOutcome::Message(result),
         }])
     }
 }
 
 /// Returns a random batch of updates, including some tombstones and a few null keys.
-// RENAME updates random_update_batch
-fn updates(random: &mut Random, now: i64) -> bytes::Bytes {
+fn random_update_batch(random: &mut Random, now: i64) -> bytes::Bytes {
     let codec = random.choose(&Compression::ALL);
     let mut batch = BatchBuilder::new(Offset(0)).compression(codec);
     for _ in 0..=random.below(5) {
@@ -104,5 +103,3 @@ fn updates(random: &mut Random, now: i64) -> bytes::Bytes {
     }
     batch.build()
 }
-// RENAME all left remaining
-// RENAME all answer result

@@ -45,15 +45,15 @@ impl fmt::Display for Difference {
             field,
             kafka,
             highwater,
-            parent: within,
+            parent,
         } = self;
         write!(
             f,
             "{request}, {field}: Kafka {kafka}, Highwater {highwater}"
         )?;
-        match within.is_empty() {
+        match parent.is_empty() {
             true => Ok(()),
-            false => write!(f, "\n  in {within}"),
+            false => write!(f, "\n  in {parent}"),
         }
     }
 }
@@ -61,27 +61,30 @@ impl fmt::Display for Difference {
 /// Returns all differences between the responses to one step.
 #[must_use]
 pub(crate) fn differences(kafka: &[Exchange], highwater: &[Exchange]) -> Vec<Difference> {
-    let mut found = Vec::new();
+    let mut diffs = Vec::new();
     for (kafka, highwater) in kafka.iter().zip(highwater) {
         if kafka.request != highwater.request {
             break;
         }
-        found.extend(compare_outcomes(
+        diffs.extend(compare_outcomes(
             &kafka.request,
             &kafka.outcome,
             &highwater.outcome,
         ));
     }
-    let requests = |said: &[Exchange]| {
-        let requests: Vec<&str> = said.iter().map(|said| said.request.as_str()).collect();
+    let requests = |exchange: &[Exchange]| {
+        let requests: Vec<&str> = exchange
+            .iter()
+            .map(|exchange| exchange.request.as_str())
+            .collect();
         requests.join(", ")
     };
     // Follow-up requests depend on earlier responses, so the request lists can differ too.
-    if found.is_empty() && requests(kafka) != requests(highwater) {
-        found.push(Difference {
+    if diffs.is_empty() && requests(kafka) != requests(highwater) {
+        diffs.push(Difference {
             request: kafka
                 .first()
-                .map_or("nothing", |said| &said.request)
+                .map_or("nothing", |exchange| &exchange.request)
                 .to_owned(),
             field: "requests that follow".to_owned(),
             kafka: requests(kafka),
@@ -89,7 +92,7 @@ pub(crate) fn differences(kafka: &[Exchange], highwater: &[Exchange]) -> Vec<Dif
             parent: String::new(),
         });
     }
-    found
+    diffs
 }
 
 /// Returns all differences between two outcomes of `request`.
@@ -98,13 +101,13 @@ fn compare_outcomes(
     kafka: &RequestOutcome,
     highwater: &RequestOutcome,
 ) -> Vec<Difference> {
-    let mut found = Vec::new();
+    let mut diffs = Vec::new();
     match (kafka, highwater) {
         (RequestOutcome::Message(kafka), RequestOutcome::Message(highwater)) => {
-            compare_values(request, "", (kafka, highwater), &mut found);
+            compare_values(request, "", (kafka, highwater), &mut diffs);
         }
         _ if kafka == highwater => {}
-        _ => found.push(Difference {
+        _ => diffs.push(Difference {
             request: request.to_owned(),
             field: "answer".to_owned(),
             kafka: describe_outcome(kafka),
@@ -112,34 +115,34 @@ fn compare_outcomes(
             parent: String::new(),
         }),
     }
-    found
+    diffs
 }
 
-fn describe_outcome(answer: &RequestOutcome) -> String {
-    match answer {
+fn describe_outcome(outcome: &RequestOutcome) -> String {
+    match outcome {
         RequestOutcome::Message(value) => value.to_string(),
         RequestOutcome::Closed => "closed".to_owned(),
         RequestOutcome::TimedOut => "silence".to_owned(),
-        RequestOutcome::Unreadable(why) => format!("unreadable: {why}"),
+        RequestOutcome::Unreadable(reason) => format!("unreadable: {reason}"),
     }
 }
 
-fn compare_values(request: &str, path: &str, pair: (&Value, &Value), found: &mut Vec<Difference>) {
-    let before = found.len();
-    let below = |name: &str| match path {
+fn compare_values(request: &str, path: &str, pair: (&Value, &Value), diffs: &mut Vec<Difference>) {
+    let before = diffs.len();
+    let child_path = |name: &str| match path {
         "" => name.to_owned(),
         _ => format!("{path}.{name}"),
     };
     if let (Value::List(kafka), Value::List(highwater)) = pair
-        && (is_named(path) || kafka.len() != highwater.len())
-        && let (Some(kafka), Some(highwater)) = (by_name(kafka), by_name(highwater))
+        && (is_keyed_by_name(path) || kafka.len() != highwater.len())
+        && let (Some(kafka), Some(highwater)) = (index_by_name(kafka), index_by_name(highwater))
     {
-        return compare_by_name(request, path, (&kafka, &highwater), found);
+        return compare_by_name(request, path, (&kafka, &highwater), diffs);
     }
     match pair {
         (Value::List(kafka), Value::List(highwater)) if kafka.len() == highwater.len() => {
             for pair in kafka.iter().zip(highwater) {
-                compare_values(request, path, pair, found);
+                compare_values(request, path, pair, diffs);
             }
         }
         (Value::Fields(kafka), Value::Fields(highwater))
@@ -157,17 +160,17 @@ fn compare_values(request: &str, path: &str, pair: (&Value, &Value), found: &mut
                 .any(|(one, other)| is_error(&one.0) && one != other);
             for ((name, kafka), (_, highwater)) in fields {
                 if !errors_differ || is_error(name) {
-                    compare_values(request, &below(name), (kafka, highwater), found);
+                    compare_values(request, &child_path(name), (kafka, highwater), diffs);
                 }
             }
-            for difference in found.iter_mut().skip(before) {
+            for difference in diffs.iter_mut().skip(before) {
                 if difference.parent.is_empty() {
                     difference.parent = pair.0.to_string();
                 }
             }
         }
         (kafka, highwater) if kafka == highwater => {}
-        (kafka, highwater) => found.push(Difference {
+        (kafka, highwater) => diffs.push(Difference {
             request: request.to_owned(),
             field: path.to_owned(),
             kafka: kafka.to_string(),
@@ -179,8 +182,7 @@ fn compare_values(request: &str, path: &str, pair: (&Value, &Value), found: &mut
 
 /// Returns whether the array at `path` is keyed by name. For configs, API versions and features,
 /// one side may have more entries than the other.
-// RENAME is_named is_keyed_by_name
-fn is_named(path: &str) -> bool {
+fn is_keyed_by_name(path: &str) -> bool {
     const NAMED: [&str; 4] = [
         "configs",
         "api_keys",
@@ -193,20 +195,19 @@ fn is_named(path: &str) -> bool {
 
 /// Indexes elements by their first non-empty field (a topic has either a name or an ID). Returns
 /// `None` if that field is not unique.
-// RENAME by_name index_by_name
-fn by_name(items: &[Value]) -> Option<BTreeMap<String, &Value>> {
-    let mut named = BTreeMap::new();
+fn index_by_name(items: &[Value]) -> Option<BTreeMap<String, &Value>> {
+    let mut index = BTreeMap::new();
     for item in items {
         let Value::Fields(fields) = item else {
             return None;
         };
         let mut names = fields.iter().map(|(_, name)| name.to_string());
         let name = names.find(|name| name != "\"\"")?;
-        if named.insert(name, item).is_some() {
+        if index.insert(name, item).is_some() {
             return None;
         }
     }
-    Some(named)
+    Some(index)
 }
 
 /// Compares elements with the same name. For arrays keyed by name, the path includes it:
@@ -215,17 +216,17 @@ fn compare_by_name(
     request: &str,
     path: &str,
     (kafka, highwater): (&BTreeMap<String, &Value>, &BTreeMap<String, &Value>),
-    found: &mut Vec<Difference>,
+    diffs: &mut Vec<Difference>,
 ) {
     let none = Value::leaf("none");
     let all: BTreeSet<&String> = kafka.keys().chain(highwater.keys()).collect();
     for name in all {
-        let path = match is_named(path) {
+        let path = match is_keyed_by_name(path) {
             true => format!("{path}[{name}]"),
             false => path.to_owned(),
         };
         let pair = [kafka, highwater].map(|side| side.get(name).copied().unwrap_or(&none));
-        compare_values(request, &path, (pair[0], pair[1]), found);
+        compare_values(request, &path, (pair[0], pair[1]), diffs);
     }
 }
 
@@ -248,10 +249,10 @@ mod tests {
             compare_outcomes("Produce v9", &message(0, 1), &message(0, 1)),
             []
         );
-        let found = compare_outcomes("Produce v9", &message(0, 1), &message(3, 1));
-        assert_eq!(found.len(), 1);
+        let diffs = compare_outcomes("Produce v9", &message(0, 1), &message(3, 1));
+        assert_eq!(diffs.len(), 1);
         assert_eq!(
-            found[0].to_string(),
+            diffs[0].to_string(),
             "Produce v9, partitions.error_code: Kafka 0, Highwater 3\n  in {index: 0, error_code: \
              0}"
         );
@@ -267,8 +268,8 @@ mod tests {
             RequestOutcome::Message(Value::fields(fields))
         };
         let fields = |code, offset| {
-            let found = compare_outcomes("ListOffsets v1", &one(0, 5), &one(code, offset));
-            found
+            let diffs = compare_outcomes("ListOffsets v1", &one(0, 5), &one(code, offset));
+            diffs
                 .into_iter()
                 .map(|difference| difference.field)
                 .collect::<Vec<_>>()
@@ -279,11 +280,11 @@ mod tests {
 
     #[test]
     fn arrays_of_different_length_yield_one_difference() {
-        let found = compare_outcomes("Produce v9", &message(0, 2), &message(0, 1));
-        assert_eq!(found.len(), 1);
-        assert_eq!(found[0].field, "partitions");
-        let found = compare_outcomes("Produce v9", &message(0, 1), &message(0, 0));
-        let missing = (found[0].kafka.as_str(), found[0].highwater.as_str());
+        let diffs = compare_outcomes("Produce v9", &message(0, 2), &message(0, 1));
+        assert_eq!(diffs.len(), 1);
+        assert_eq!(diffs[0].field, "partitions");
+        let diffs = compare_outcomes("Produce v9", &message(0, 1), &message(0, 0));
+        let missing = (diffs[0].kafka.as_str(), diffs[0].highwater.as_str());
         assert_eq!(missing, ("{index: 0, error_code: 0}", "none"));
     }
 
@@ -298,12 +299,12 @@ mod tests {
                 Value::List(settings.collect()),
             )]))
         };
-        let found = compare_outcomes(
+        let diffs = compare_outcomes(
             "DescribeConfigs v4",
             &all(&[("a", 1), ("c", 3)]),
             &all(&[("a", 2), ("b", 2), ("c", 3)]),
         );
-        let fields: Vec<&str> = found.iter().map(|found| found.field.as_str()).collect();
+        let fields: Vec<&str> = diffs.iter().map(|diffs| diffs.field.as_str()).collect();
         assert_eq!(fields, ["configs[a].value", "configs[b]"]);
     }
 
@@ -319,9 +320,9 @@ mod tests {
                 Value::List(topics.collect()),
             )]))
         };
-        let found = compare_outcomes("Fetch v13", &all(&["a", "b", "c"]), &all(&["a", "c"]));
-        assert_eq!(found.len(), 1);
-        assert_eq!(found[0].kafka, "{topic: \"\", topic_id: b}");
+        let diffs = compare_outcomes("Fetch v13", &all(&["a", "b", "c"]), &all(&["a", "c"]));
+        assert_eq!(diffs.len(), 1);
+        assert_eq!(diffs[0].kafka, "{topic: \"\", topic_id: b}");
     }
 
     #[test]
@@ -330,18 +331,11 @@ mod tests {
             compare_outcomes("Fetch v4", &RequestOutcome::Closed, &RequestOutcome::Closed),
             []
         );
-        let found = compare_outcomes(
+        let diffs = compare_outcomes(
             "Fetch v4",
             &RequestOutcome::Closed,
             &RequestOutcome::TimedOut,
         );
-        assert_eq!(found[0].field, "answer");
+        assert_eq!(diffs[0].field, "answer");
     }
 }
-// RENAME all said exchange
-// RENAME all answer outcome
-// RENAME all within parent
-// RENAME all below child_path
-// RENAME all named index
-// RENAME all found diffs
-// RENAME all why reason

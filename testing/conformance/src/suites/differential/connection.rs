@@ -7,7 +7,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use kafka_protocol::messages::{ApiKey, RequestKind, ResponseKind};
 
-use super::requests::frame;
+use super::requests::encode_frame;
 use super::response::{RequestOutcome, decode};
 use crate::Failure;
 
@@ -42,7 +42,7 @@ impl RawConnection {
         request: &RequestKind,
     ) -> Result<(), Failure> {
         self.correlation_id += 1;
-        let frame = frame(key, version, self.correlation_id, request)?;
+        let frame = encode_frame(key, version, self.correlation_id, request)?;
         self.send_frame(&frame);
         Ok(())
     }
@@ -71,16 +71,16 @@ impl RawConnection {
 
     /// Returns the next frame, or the reason why none arrived, such as a timeout or a disconnect.
     pub(crate) fn receive(&mut self) -> Result<Bytes, RequestOutcome> {
-        let none = |error: std::io::Error| match error.kind() {
+        let to_outcome = |error: std::io::Error| match error.kind() {
             ErrorKind::WouldBlock | ErrorKind::TimedOut => RequestOutcome::TimedOut,
             _ => RequestOutcome::Closed,
         };
         let mut length = [0; 4];
-        self.stream.read_exact(&mut length).map_err(none)?;
+        self.stream.read_exact(&mut length).map_err(to_outcome)?;
         let length = usize::try_from(i32::from_be_bytes(length))
             .map_err(|_| RequestOutcome::Unreadable("a negative length".to_owned()))?;
         let mut frame = vec![0; length];
-        self.stream.read_exact(&mut frame).map_err(none)?;
+        self.stream.read_exact(&mut frame).map_err(to_outcome)?;
         Ok(frame.into())
     }
 
@@ -96,9 +96,7 @@ impl RawConnection {
         decode(
             key,
             version,
-            frame.map_err(|answer| format!("{key:?}: {answer:?}"))?,
+            frame.map_err(|outcome| format!("{key:?}: {outcome:?}"))?,
         )
     }
 }
-// RENAME all answer outcome
-// RENAME all none to_outcome

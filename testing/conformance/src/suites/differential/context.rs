@@ -20,11 +20,9 @@ pub(crate) const INVALID_TOPIC: u8 = 8;
 pub(crate) const NAMELESS_TOPIC: u8 = 9;
 /// Name of a topic that all runs share. One of its configs is updated as a barrier: a broker that
 /// reports the new value has applied all earlier metadata changes.
-// RENAME MARKER MARKER_TOPIC
-pub(crate) const MARKER: &str = "marker";
+pub(crate) const MARKER_TOPIC: &str = "marker";
 /// ID of a missing topic, without the last digit.
-// RENAME MISSING_ID MISSING_ID_PREFIX
-const MISSING_ID: &str = "00000000-0000-4000-8000-00000000077";
+const MISSING_ID_PREFIX: &str = "00000000-0000-4000-8000-00000000077";
 
 /// The ID and epoch that a broker assigned to a producer.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -61,8 +59,7 @@ pub(crate) struct RunContext {
     /// The next sequence number by producer, topic and partition.
     pub(crate) sequences: BTreeMap<(u8, u8, i32), i32>,
     /// Partitions for which DeleteRecords was sent.
-    // RENAME deleted truncated_partitions
-    pub(crate) deleted: BTreeSet<PartitionRef>,
+    pub(crate) truncated_partitions: BTreeSet<PartitionRef>,
     /// Transactional producers by transactional ID number.
     pub(crate) transactional_producers: BTreeMap<u8, Producer>,
     /// Next sequence number by transactional ID, topic and partition.
@@ -82,7 +79,7 @@ impl RunContext {
             topics: BTreeMap::new(),
             producers: BTreeMap::new(),
             sequences: BTreeMap::new(),
-            deleted: BTreeSet::new(),
+            truncated_partitions: BTreeSet::new(),
             transactional_producers: BTreeMap::new(),
             transaction_sequences: BTreeMap::new(),
             sessions: BTreeMap::new(),
@@ -108,7 +105,7 @@ impl RunContext {
     /// Returns the topic ID as text, or a nonexistent ID if the topic is unknown.
     #[must_use]
     pub(crate) fn topic_id(&self, number: u8) -> String {
-        let missing = || format!("{MISSING_ID}{number}");
+        let missing = || format!("{MISSING_ID_PREFIX}{number}");
         self.topics.get(&number).cloned().unwrap_or_else(missing)
     }
 

@@ -9,8 +9,7 @@ use crate::Failure;
 use crate::suites::third_party::matches_glob;
 
 /// Path relative to the workspace root.
-// RENAME FILE RULES_FILE
-const FILE: &str = "testing/conformance/golden/differential.txt";
+const RULES_FILE: &str = "testing/conformance/golden/differential.txt";
 
 /// One intended difference.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -28,7 +27,7 @@ pub(crate) struct IntendedDifferences(Vec<Rule>);
 impl IntendedDifferences {
     /// Reads the file. Fails if it is missing or has a malformed line.
     pub(crate) fn read() -> Result<Self, Failure> {
-        let path = crate::root().join(FILE);
+        let path = crate::root().join(RULES_FILE);
         let text = std::fs::read_to_string(&path);
         let text = text.map_err(|error| format!("{}: {error}", path.display()))?;
         Self::parse(&text)
@@ -37,19 +36,19 @@ impl IntendedDifferences {
     fn parse(text: &str) -> Result<Self, Failure> {
         let (mut lines, mut reason) = (Vec::new(), String::new());
         for line in text.lines().filter(|line| !line.trim().is_empty()) {
-            if let Some(said) = line.strip_prefix('#') {
-                said.trim().clone_into(&mut reason);
+            if let Some(comment) = line.strip_prefix('#') {
+                comment.trim().clone_into(&mut reason);
                 continue;
             }
             let parts = || {
-                let (what, values) = line.split_once(": ")?;
-                let (request, field) = what.split_once(", ")?;
+                let (key, values) = line.split_once(": ")?;
+                let (request, field) = key.split_once(", ")?;
                 let (kafka, highwater) = values.split_once(" | ")?;
                 Some([request, field, kafka, highwater].map(|part| part.trim().to_owned()))
             };
             let parts = parts().filter(|_| !reason.is_empty());
-            let [request, field, kafka, highwater] =
-                parts.ok_or_else(|| format!("{FILE}: malformed rule or missing reason: {line}"))?;
+            let [request, field, kafka, highwater] = parts
+                .ok_or_else(|| format!("{RULES_FILE}: malformed rule or missing reason: {line}"))?;
             lines.push(Rule {
                 request,
                 field,
@@ -65,13 +64,16 @@ impl IntendedDifferences {
     #[must_use]
     pub(crate) fn reason(&self, difference: &Difference) -> Option<&str> {
         let name = difference.request.split(' ').next().unwrap_or_default();
-        let is_it = |line: &&Rule| {
+        let is_match = |line: &&Rule| {
             matches_glob(&line.request, name)
                 && matches_glob(&line.field, &difference.field)
                 && matches_glob(&line.kafka, &difference.kafka)
                 && matches_glob(&line.highwater, &difference.highwater)
         };
-        self.0.iter().find(is_it).map(|line| line.reason.as_str())
+        self.0
+            .iter()
+            .find(is_match)
+            .map(|line| line.reason.as_str())
     }
 }
 
@@ -112,6 +114,3 @@ mod tests {
         IntendedDifferences::read().expect("the file of the workspace");
     }
 }
-// RENAME all said comment
-// RENAME all what key
-// RENAME all is_it is_match

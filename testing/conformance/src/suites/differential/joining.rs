@@ -41,59 +41,59 @@ struct PendingJoin {
 impl Clients {
     /// Joins the member, rejoins the others if a rebalance starts, and sends SyncGroup for all.
     pub(super) fn join(&mut self, join: &Join) -> Result<Vec<Exchange>, Failure> {
-        let who = join.member;
+        let member_ref = join.member;
         // A returning static member keeps its previous session timeout, so it would not expire in
         // time.
-        let again = Join {
+        let rejoin = Join {
             session_timeout_ms: SESSION_TIMEOUT_MS,
             expires: false,
             ..join.clone()
         };
-        let join = match join.expires && self.context.members.contains_key(&who) {
-            true => &again,
+        let join = match join.expires && self.context.members.contains_key(&member_ref) {
+            true => &rejoin,
             false => join,
         };
         let mut exchanges = Vec::new();
-        let mut connection = self.member_connection(who)?;
+        let mut connection = self.member_connection(member_ref)?;
         // A static member always joins as if restarted. A dynamic member keeps its ID.
-        let mut id = match who.is_static() {
+        let mut id = match member_ref.is_static() {
             true => String::new(),
-            false => self.context.member(who).id,
+            false => self.context.member(member_ref).id,
         };
-        if id.is_empty() && !who.is_static() && join.version >= 4 {
+        if id.is_empty() && !member_ref.is_static() && join.version >= 4 {
             connection.send_request(
                 ApiKey::JoinGroup,
                 join.version,
                 &requests::join(join, &id, &self.context),
             )?;
-            let answer = self.read_join_response(join, &mut connection, who, &mut exchanges);
-            match answer {
-                Some(answer) if answer.error_code == MEMBER_ID_REQUIRED => {
-                    id = answer.member_id.to_string();
+            let result = self.read_join_response(join, &mut connection, member_ref, &mut exchanges);
+            match result {
+                Some(result) if result.error_code == MEMBER_ID_REQUIRED => {
+                    id = result.member_id.to_string();
                 }
                 _ => return Ok(exchanges),
             }
         }
-        let there = self.member_ids(who.group)?;
-        let before = there.len();
+        let current_ids = self.member_ids(member_ref.group)?;
+        let before = current_ids.len();
         // Members that the coordinator has removed do not rejoin.
-        let mut others = self.other_members(who);
-        others.retain(|other| there.contains(&self.context.member(*other).id));
-        let is_new = !self.context.members.contains_key(&who);
+        let mut others = self.other_members(member_ref);
+        others.retain(|other| current_ids.contains(&self.context.member(*other).id));
+        let is_new = !self.context.members.contains_key(&member_ref);
         connection.send_request(
             ApiKey::JoinGroup,
             join.version,
             &requests::join(join, &id, &self.context),
         )?;
         let mut sent = vec![PendingJoin {
-            member: who,
+            member: member_ref,
             id,
             connection,
         }];
         if let Some(first) = others.first() {
-            let is_seen =
+            let is_processed =
                 self.wait_for_join(&mut sent[0].connection, *first, is_new.then_some(before));
-            if is_seen {
+            if is_processed {
                 for other in &others {
                     sent.push(self.send_rejoin(*other, join)?);
                 }
@@ -129,35 +129,37 @@ impl Clients {
         exchanges: &mut Vec<Exchange>,
     ) -> Result<(), Failure> {
         let mut joined = Vec::new();
-        for mut one in sent {
-            let answer = self.read_join_response(join, &mut one.connection, one.member, exchanges);
-            match answer {
-                Some(answer) if answer.error_code == 0 => joined.push(one),
+        for mut pending in sent {
+            let result =
+                self.read_join_response(join, &mut pending.connection, pending.member, exchanges);
+            match result {
+                Some(result) if result.error_code == 0 => joined.push(pending),
                 // Otherwise the group would wait for this member, which has an ID but has not
                 // joined.
-                _ => self.leave(one.member.group, &one.id)?,
+                _ => self.leave(pending.member.group, &pending.id)?,
             }
         }
-        joined.sort_by_key(|one| !self.context.member(one.member).member_ids.is_empty());
-        for one in &mut joined {
-            let member = self.context.member(one.member);
-            let request = requests::sync(one.member, join.sync_version, &member, &self.context);
-            one.connection
+        joined.sort_by_key(|pending| !self.context.member(pending.member).member_ids.is_empty());
+        for pending in &mut joined {
+            let member = self.context.member(pending.member);
+            let request = requests::sync(pending.member, join.sync_version, &member, &self.context);
+            pending
+                .connection
                 .send_request(ApiKey::SyncGroup, join.sync_version, &request)?;
         }
-        for mut one in joined {
-            let answer = match one.connection.receive() {
+        for mut pending in joined {
+            let result = match pending.connection.receive() {
                 Ok(frame) => match decode(ApiKey::SyncGroup, join.sync_version, frame) {
                     Ok(response) => {
                         RequestOutcome::Message(normalize(to_tree(response), &self.context))
                     }
-                    Err(why) => RequestOutcome::Unreadable(why),
+                    Err(reason) => RequestOutcome::Unreadable(reason),
                 },
-                Err(answer) => answer,
+                Err(result) => result,
             };
-            exchanges.push(Exchange::new(ApiKey::SyncGroup, join.sync_version, answer));
-            let broker = self.coordinator(one.member.group)?;
-            self.release_connection(client(one.member), broker, one.connection);
+            exchanges.push(Exchange::new(ApiKey::SyncGroup, join.sync_version, result));
+            let broker = self.coordinator(pending.member.group)?;
+            self.release_connection(client_number(pending.member), broker, pending.connection);
         }
         if join.expires {
             until(
@@ -185,12 +187,14 @@ impl Clients {
             Ok(frame) => {
                 decode(ApiKey::JoinGroup, join.version, frame).map_err(RequestOutcome::Unreadable)
             }
-            Err(answer) => Err(answer),
+            Err(result) => Err(result),
         };
-        let (answer, response) = match read {
+        let (result, response) = match read {
             Ok(ResponseKind::JoinGroup(response)) => {
                 if response.error_code == 0 {
-                    self.context.members.insert(member_ref, member(&response));
+                    self.context
+                        .members
+                        .insert(member_ref, member_from_response(&response));
                 }
                 let response = ResponseKind::JoinGroup(response);
                 (
@@ -202,9 +206,9 @@ impl Clients {
                 RequestOutcome::Unreadable("another response".to_owned()),
                 None,
             ),
-            Err(answer) => (answer, None),
+            Err(result) => (result, None),
         };
-        exchanges.push(Exchange::new(ApiKey::JoinGroup, join.version, answer));
+        exchanges.push(Exchange::new(ApiKey::JoinGroup, join.version, result));
         match response {
             Some(ResponseKind::JoinGroup(response)) => Some(response),
             _ => None,
@@ -221,7 +225,7 @@ impl Clients {
 
     fn member_connection(&mut self, member_ref: MemberRef) -> Result<RawConnection, Failure> {
         let broker = self.coordinator(member_ref.group)?;
-        self.take_connection(client(member_ref), broker)
+        self.take_connection(client_number(member_ref), broker)
     }
 
     /// Returns the other members of the group, as known to the clients.
@@ -245,11 +249,11 @@ impl Clients {
             if connection.is_readable() {
                 return Ok(Some(false));
             }
-            let is_seen = match before {
+            let is_processed = match before {
                 Some(before) => self.member_count(other.group)? > before,
                 None => self.is_rebalancing(other)?,
             };
-            Ok(is_seen.then_some(true))
+            Ok(is_processed.then_some(true))
         });
         seen.unwrap_or(true)
     }
@@ -261,8 +265,8 @@ impl Clients {
             .with_generation_id(member.generation)
             .with_member_id(StrBytes::from_string(member.id));
         let request = RequestKind::Heartbeat(request);
-        let answer = self.call(member_ref.group, ApiKey::Heartbeat, 2, &request)?;
-        Ok(matches!(answer, ResponseKind::Heartbeat(answer) if answer.error_code != 0))
+        let result = self.call(member_ref.group, ApiKey::Heartbeat, 2, &request)?;
+        Ok(matches!(result, ResponseKind::Heartbeat(result) if result.error_code != 0))
     }
 
     fn member_count(&mut self, group: u8) -> Result<usize, Failure> {
@@ -273,11 +277,11 @@ impl Clients {
         let id = GroupId(self.context.group(group));
         let request = DescribeGroupsRequest::default().with_groups(vec![id]);
         let request = RequestKind::DescribeGroups(request);
-        let answer = self.call(group, ApiKey::DescribeGroups, 4, &request)?;
-        let ResponseKind::DescribeGroups(answer) = answer else {
+        let result = self.call(group, ApiKey::DescribeGroups, 4, &request)?;
+        let ResponseKind::DescribeGroups(result) = result else {
             return Err("no groups".to_owned());
         };
-        let members = answer.groups.iter().flat_map(|group| &group.members);
+        let members = result.groups.iter().flat_map(|group| &group.members);
         Ok(members.map(|member| member.member_id.to_string()).collect())
     }
 
@@ -291,9 +295,9 @@ impl Clients {
     ) -> Result<ResponseKind, Failure> {
         let broker = self.coordinator(group)?;
         let mut connection = self.take_connection(FIRST_CLIENT, broker)?;
-        let answer = connection.call(key, version, request);
+        let result = connection.call(key, version, request);
         self.release_connection(FIRST_CLIENT, broker, connection);
-        answer
+        result
     }
 
     /// Returns the index of the group's coordinator.
@@ -304,26 +308,24 @@ impl Clients {
         let request = FindCoordinatorRequest::default().with_key(self.context.group(group));
         let mut connection = self.take_connection(FIRST_CLIENT, 0)?;
         let request = RequestKind::FindCoordinator(request);
-        let answer = connection.call(ApiKey::FindCoordinator, 3, &request)?;
+        let result = connection.call(ApiKey::FindCoordinator, 3, &request)?;
         self.release_connection(FIRST_CLIENT, 0, connection);
-        let ResponseKind::FindCoordinator(answer) = answer else {
+        let ResponseKind::FindCoordinator(result) = result else {
             return Err("no coordinator".to_owned());
         };
-        let port = |address: &SocketAddr| i32::from(address.port()) == answer.port;
+        let port = |address: &SocketAddr| i32::from(address.port()) == result.port;
         let broker = self.brokers.iter().position(port);
-        broker.ok_or_else(|| format!("the coordinator is not a known broker: {answer:?}"))
+        broker.ok_or_else(|| format!("the coordinator is not a known broker: {result:?}"))
     }
 }
 
 /// Returns the member's client number. Each member needs its own connection, because JoinGroup
 /// blocks until the others rejoin.
-// RENAME client client_number
-fn client(member_ref: MemberRef) -> u8 {
+fn client_number(member_ref: MemberRef) -> u8 {
     FIRST_CLIENT + 1 + member_ref.group * 10 + member_ref.index
 }
 
-// RENAME member member_from_response
-fn member(response: &JoinGroupResponse) -> Member {
+fn member_from_response(response: &JoinGroupResponse) -> Member {
     let protocol = response.protocol_name.as_ref().map(ToString::to_string);
     Member {
         id: response.member_id.to_string(),
@@ -336,10 +338,3 @@ fn member(response: &JoinGroupResponse) -> Member {
             .collect(),
     }
 }
-// RENAME all who member_ref
-// RENAME all there current_ids
-// RENAME all again rejoin
-// RENAME all one pending
-// RENAME all is_seen is_processed
-// RENAME all answer result
-// RENAME all why reason

@@ -29,12 +29,12 @@ use std::collections::BTreeMap;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use crate::Failure;
-use crate::harness::brokers::Kind;
+use crate::harness::brokers::BrokerKind;
 use crate::harness::cluster::{Cluster, Layout};
 
 use compare::{Difference, differences};
 use intended::IntendedDifferences;
-use side::Side;
+use side::ClusterUnderTest;
 use spec::{RequestSpec, Step};
 
 /// Maximum number of replays while shrinking a sequence.
@@ -109,8 +109,7 @@ pub struct RunOptions {
     pub steps: Option<Vec<usize>>,
     /// How long to keep running consecutive seeds, or `None` for a single seed.
     pub time: Option<Duration>,
-    // RENAME shape topology
-    pub shape: Topology,
+    pub topology: Topology,
 }
 
 /// An unintended difference and how to reproduce it.
@@ -139,8 +138,8 @@ pub struct Summary {
 
 /// The two clusters being compared.
 struct ClusterPair {
-    kafka: Side,
-    highwater: Side,
+    kafka: ClusterUnderTest,
+    highwater: ClusterUnderTest,
     intended: IntendedDifferences,
     runs: usize,
     now: i64,
@@ -156,48 +155,51 @@ struct Comparison {
 }
 
 /// Starts both clusters and runs the selected sequences. Fails if a cluster does not start.
-// RENAME local found finding
-pub fn run(kafka: &Kind, highwater: &Kind, choice: &RunOptions) -> Result<Summary, Failure> {
-    let mut pair = ClusterPair::start(kafka, highwater, choice.shape)?;
-    let offered = pair.highwater.supported_apis()?;
-    check_covered(&offered)?;
-    let end = choice.time.map(|time| Instant::now() + time);
+pub fn run(
+    kafka: &BrokerKind,
+    highwater: &BrokerKind,
+    options: &RunOptions,
+) -> Result<Summary, Failure> {
+    let mut pair = ClusterPair::start(kafka, highwater, options.topology)?;
+    let supported = pair.highwater.supported_apis()?;
+    check_covered(&supported)?;
+    let deadline = options.time.map(|time| Instant::now() + time);
     let mut summary = Summary::default();
-    let mut seed = choice.seed;
+    let mut seed = options.seed;
     loop {
-        let steps = generator::sequence(seed, choice.shape);
-        let is_offered = |at: &usize| {
+        let steps = generator::sequence(seed, options.topology);
+        let is_supported = |at: &usize| {
             let key = steps.get(*at).map(Step::key);
-            key.is_some_and(|key| key.is_none_or(|key| offered.contains(&(key as i16))))
+            key.is_some_and(|key| key.is_none_or(|key| supported.contains(&(key as i16))))
         };
-        let all: Vec<usize> = match &choice.steps {
-            Some(chosen) => chosen.iter().copied().filter(is_offered).collect(),
-            None => (0..steps.len()).filter(is_offered).collect(),
+        let all: Vec<usize> = match &options.steps {
+            Some(chosen) => chosen.iter().copied().filter(is_supported).collect(),
+            None => (0..steps.len()).filter(is_supported).collect(),
         };
-        let of = (seed, choice.shape);
+        let origin = (seed, options.topology);
         // Kafka's log cleaner can stall after a dynamic reconfiguration, which would block the
         // compaction step, so restart the clusters.
         if pair.is_reconfigured && steps.iter().any(|step| matches!(step, Step::Compact(_))) {
-            pair = ClusterPair::start(kafka, highwater, choice.shape)?;
+            pair = ClusterPair::start(kafka, highwater, options.topology)?;
         }
-        if let Err(why) = run_sequence(&mut pair, of, (&steps, &all), &mut summary) {
-            let found = Finding::new(format!("not comparable: {why}"), of, &steps, &all);
-            println!("{found}");
-            summary.findings.insert(why, found);
-            pair = ClusterPair::start(kafka, highwater, choice.shape)?;
+        if let Err(reason) = run_sequence(&mut pair, origin, (&steps, &all), &mut summary) {
+            let finding = Finding::new(format!("not comparable: {reason}"), origin, &steps, &all);
+            println!("{finding}");
+            summary.findings.insert(reason, finding);
+            pair = ClusterPair::start(kafka, highwater, options.topology)?;
         }
         seed += 1;
-        if end.is_none_or(|end| Instant::now() > end) {
+        if deadline.is_none_or(|deadline| Instant::now() > deadline) {
             return Ok(summary);
         }
     }
 }
 
 /// Checks that the generator covers every API that Highwater supports.
-fn check_covered(offered: &[i16]) -> Result<(), Failure> {
-    let covered = generator::keys();
+fn check_covered(supported: &[i16]) -> Result<(), Failure> {
+    let covered = generator::covered_api_keys();
     let is_missing = |key: &&i16| !covered.contains(key) && !UNENCODABLE_APIS.contains(key);
-    let missing: Vec<&i16> = offered.iter().filter(is_missing).collect();
+    let missing: Vec<&i16> = supported.iter().filter(is_missing).collect();
     match missing.is_empty() {
         true => Ok(()),
         false => Err(format!(
@@ -208,25 +210,22 @@ fn check_covered(offered: &[i16]) -> Result<(), Failure> {
 }
 
 /// Runs the sequence of one seed, and shrinks it once for each new kind of difference.
-// RENAME local found observed
-// RENAME local shown smallest
-// RENAME local kind signature
 fn run_sequence(
     pair: &mut ClusterPair,
-    (seed, shape): (u64, Topology),
+    (seed, topology): (u64, Topology),
     (steps, chosen): (&[Step], &[usize]),
     summary: &mut Summary,
 ) -> Result<(), Failure> {
     let Comparison {
-        differences: found,
-        steps_compared: taken,
+        differences: observed,
+        steps_compared: step_count,
     } = pair.compare(steps, chosen)?;
     summary.sequences += 1;
     summary.requests += chosen.len();
     // Steps after the first unintended difference are irrelevant.
-    let chosen = chosen.get(..taken).unwrap_or(chosen);
+    let chosen = chosen.get(..step_count).unwrap_or(chosen);
     let mut new = BTreeMap::new();
-    for difference in found {
+    for difference in observed {
         match pair.intended.reason(&difference) {
             Some(reason) => *summary.intended.entry(reason.to_owned()).or_default() += 1,
             None => {
@@ -234,48 +233,50 @@ fn run_sequence(
             }
         }
     }
-    for (kind, difference) in new {
-        if let Some(found) = summary.findings.get_mut(&kind) {
-            found.occurrences += 1;
+    for (signature, difference) in new {
+        if let Some(observed) = summary.findings.get_mut(&signature) {
+            observed.occurrences += 1;
             continue;
         }
-        let mut shown = difference;
+        let mut smallest = difference;
         let kept = shrink::shrink(chosen, MAX_SHRINK_ATTEMPTS, |steps_left| {
             let Comparison {
-                differences: found, ..
+                differences: observed,
+                ..
             } = pair.compare(steps, steps_left).unwrap_or_default();
-            let same = found
+            let same = observed
                 .into_iter()
-                .find(|difference| difference.signature() == kind);
+                .find(|difference| difference.signature() == signature);
             let is_same = same.is_some();
-            shown = same.unwrap_or_else(|| shown.clone());
+            smallest = same.unwrap_or_else(|| smallest.clone());
             is_same
         });
-        let found = Finding::new(shown.to_string(), (seed, shape), steps, &kept);
-        println!("{found}");
-        summary.findings.insert(kind, found);
+        let observed = Finding::new(smallest.to_string(), (seed, topology), steps, &kept);
+        println!("{observed}");
+        summary.findings.insert(signature, observed);
     }
     Ok(())
 }
 
 impl Finding {
-    // RENAME local shown kept_steps
     fn new(
         difference: String,
-        (seed, shape): (u64, Topology),
+        (seed, topology): (u64, Topology),
         steps: &[Step],
         kept: &[usize],
     ) -> Self {
         let numbers: Vec<String> = kept.iter().map(usize::to_string).collect();
-        let shown = kept.iter().filter_map(|at| Some((at, steps.get(*at)?)));
+        let kept_steps = kept.iter().filter_map(|at| Some((at, steps.get(*at)?)));
         Self {
             difference,
             command: format!(
                 "cargo xtask conformance differential --brokers {} --seed {seed} --steps {}",
-                shape.name(),
+                topology.name(),
                 numbers.join(",")
             ),
-            steps: shown.map(|(at, step)| format!("{at}: {step:?}")).collect(),
+            steps: kept_steps
+                .map(|(at, step)| format!("{at}: {step:?}"))
+                .collect(),
             occurrences: 1,
         }
     }
@@ -293,15 +294,19 @@ impl std::fmt::Display for Finding {
 }
 
 impl ClusterPair {
-    fn start(kafka: &Kind, highwater: &Kind, shape: Topology) -> Result<Self, Failure> {
-        let layout = shape.layout();
+    fn start(
+        kafka: &BrokerKind,
+        highwater: &BrokerKind,
+        topology: Topology,
+    ) -> Result<Self, Failure> {
+        let layout = topology.layout();
         let mut with_features = layout.clone();
         with_features.features = DISABLED_FEATURES.map(str::to_owned).into();
         let now = SystemTime::now().duration_since(UNIX_EPOCH);
         let now = now.map_or(0, |since| since.as_millis());
         Ok(Self {
-            kafka: Side::new(Cluster::start(kafka, &with_features)?)?,
-            highwater: Side::new(Cluster::start(highwater, &layout)?)?,
+            kafka: ClusterUnderTest::new(Cluster::start(kafka, &with_features)?)?,
+            highwater: ClusterUnderTest::new(Cluster::start(highwater, &layout)?)?,
             intended: IntendedDifferences::read()?,
             runs: 0,
             now: i64::try_from(now).unwrap_or(0),
@@ -311,7 +316,6 @@ impl ClusterPair {
 
     /// Runs the chosen steps on both clusters and compares the responses, up to and including the
     /// first step with an unintended difference.
-    // RENAME local found observed
     fn compare(&mut self, steps: &[Step], chosen: &[usize]) -> Result<Comparison, Failure> {
         self.runs += 1;
         // Fixed-length names keep byte positions in requests the same across runs.
@@ -320,8 +324,8 @@ impl ClusterPair {
             self.now,
         );
         let steps: Vec<&Step> = chosen.iter().filter_map(|step| steps.get(*step)).collect();
-        let mut asks = steps.iter().filter_map(|step| step.spec());
-        self.is_reconfigured |= asks.any(RequestSpec::alters_broker_configs);
+        let mut specs = steps.iter().filter_map(|step| step.spec());
+        self.is_reconfigured |= specs.any(RequestSpec::alters_broker_configs);
         let (kafka, highwater) = std::thread::scope(|scope| {
             let kafka = scope.spawn(|| self.kafka.run_steps(&prefix, now, &steps));
             let highwater = self.highwater.run_steps(&prefix, now, &steps);
@@ -329,22 +333,22 @@ impl ClusterPair {
         });
         let kafka = kafka.map_err(|_| "the client of Kafka panicked")?;
         let (kafka, highwater) = (
-            kafka.map_err(|why| format!("Kafka: {why}"))?,
-            highwater.map_err(|why| format!("Highwater: {why}"))?,
+            kafka.map_err(|reason| format!("Kafka: {reason}"))?,
+            highwater.map_err(|reason| format!("Highwater: {reason}"))?,
         );
-        let (mut found, mut taken) = (Vec::new(), 0);
+        let (mut observed, mut step_count) = (Vec::new(), 0);
         for (kafka, highwater) in kafka.iter().zip(&highwater) {
-            found.extend(differences(&kafka.exchanges, &highwater.exchanges));
+            observed.extend(differences(&kafka.exchanges, &highwater.exchanges));
             // Report steps that time out on both sides: they are slow and test little.
             if let Some(step) = steps
-                .get(taken)
+                .get(step_count)
                 .filter(|_| kafka.has_timeout() && highwater.has_timeout())
             {
                 println!("both clusters timed out on {step:?}");
             }
-            taken += kafka.steps;
+            step_count += kafka.steps;
             // Later differences could be mere consequences of this one.
-            if found
+            if observed
                 .iter()
                 .any(|difference| self.intended.reason(difference).is_none())
             {
@@ -352,17 +356,8 @@ impl ClusterPair {
             }
         }
         Ok(Comparison {
-            differences: found,
-            steps_compared: taken,
+            differences: observed,
+            steps_compared: step_count,
         })
     }
 }
-// RENAME all choice options
-// RENAME all shape topology
-// RENAME all offered supported
-// RENAME all is_offered is_supported
-// RENAME all of origin
-// RENAME all taken step_count
-// RENAME all asks specs
-// RENAME all end deadline
-// RENAME all why reason

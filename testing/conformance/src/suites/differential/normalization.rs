@@ -25,20 +25,22 @@ fn normalize_field(name: &str, value: Value, context: &RunContext) -> Value {
     match value {
         Value::Leaf(text) => Value::Leaf(normalize_leaf(name, text, context)),
         Value::List(items) => {
-            let items = items.into_iter().filter(|item| !is_foreign(item, context));
+            let items = items
+                .into_iter()
+                .filter(|item| !is_unrelated_to_run(item, context));
             let mut items: Vec<Value> = items
                 .map(|item| normalize_field(name, item, context))
                 .collect();
             // Brokers return most lists in hash table order. Only the order of records and replicas
             // is significant.
-            let is_any_order = ["isr_nodes", PARTITIONS].contains(&name)
+            let is_any_order = ["isr_nodes", PARTITIONS_FIELD].contains(&name)
                 || items.iter().all(|item| matches!(item, Value::Fields(_)));
             if name != "records" && is_any_order {
                 items = merge_topics(items);
                 // Sort by the identifying fields first, because the error codes may differ.
                 items.sort_by(|one, other| {
-                    let about = identifying_fields(one).cmp(&identifying_fields(other));
-                    about.then_with(|| one.cmp(other))
+                    let by_identity = identifying_fields(one).cmp(&identifying_fields(other));
+                    by_identity.then_with(|| one.cmp(other))
                 });
             }
             Value::List(items)
@@ -86,32 +88,31 @@ fn identifying_fields(item: &Value) -> Vec<&(String, Value)> {
 /// Merges entries for the same topic. Kafka splits a topic's partitions over several entries if
 /// other topics come between them.
 fn merge_topics(items: Vec<Value>) -> Vec<Value> {
-    let mut whole: Vec<Value> = Vec::new();
+    let mut merged: Vec<Value> = Vec::new();
     for item in items {
         let part = partitions(&item);
-        let known = whole
+        let existing = merged
             .iter_mut()
             .find(|other| part.is_some() && equal_except_partitions(other, &item));
-        match (known.and_then(partitions_mut), part) {
+        match (existing.and_then(partitions_mut), part) {
             (Some(all), Some(part)) => {
                 all.extend(part.iter().cloned());
                 all.sort();
             }
-            _ => whole.push(item),
+            _ => merged.push(item),
         }
     }
-    whole
+    merged
 }
 
 /// The field that lists the partitions of a topic.
-// RENAME PARTITIONS PARTITIONS_FIELD
-const PARTITIONS: &str = "partitions";
+const PARTITIONS_FIELD: &str = "partitions";
 
 fn partitions(item: &Value) -> Option<&Vec<Value>> {
     let Value::Fields(fields) = item else {
         return None;
     };
-    match fields.iter().find(|(name, _)| name == PARTITIONS)? {
+    match fields.iter().find(|(name, _)| name == PARTITIONS_FIELD)? {
         (_, Value::List(partitions)) => Some(partitions),
         _ => None,
     }
@@ -121,7 +122,10 @@ fn partitions_mut(item: &mut Value) -> Option<&mut Vec<Value>> {
     let Value::Fields(fields) = item else {
         return None;
     };
-    match fields.iter_mut().find(|(name, _)| name == PARTITIONS)? {
+    match fields
+        .iter_mut()
+        .find(|(name, _)| name == PARTITIONS_FIELD)?
+    {
         (_, Value::List(partitions)) => Some(partitions),
         _ => None,
     }
@@ -131,7 +135,7 @@ fn equal_except_partitions(one: &Value, other: &Value) -> bool {
     match (one, other) {
         (Value::Fields(one), Value::Fields(other)) => {
             let rest = |fields: &[(String, Value)]| -> Vec<(String, Value)> {
-                let rest = fields.iter().filter(|(name, _)| name != PARTITIONS);
+                let rest = fields.iter().filter(|(name, _)| name != PARTITIONS_FIELD);
                 rest.cloned().collect()
             };
             rest(one) == rest(other)
@@ -175,19 +179,23 @@ fn normalize_leaf(name: &str, text: String, context: &RunContext) -> String {
             if let Some((number, _)) = transactor {
                 return format!("<producer of x{number}>");
             }
-            let known = context
+            let existing = context
                 .producers
                 .iter()
                 .find(|(_, producer)| Some(producer.id) == number());
-            known.map_or(text.clone(), |(number, _)| format!("<producer {number}>"))
+            existing.map_or(text.clone(), |(number, _)| format!("<producer {number}>"))
         }
         _ => {
             if let Some((topic, _)) = context.topics.iter().find(|(_, id)| **id == text) {
                 return format!("<id of t{topic}>");
             }
-            let is_it = |id: &str| !id.is_empty() && text == format!("{id:?}");
-            if let Some((who, _)) = context.members.iter().find(|(_, member)| is_it(&member.id)) {
-                return format!("<member {} of g{}>", who.index, who.group);
+            let is_match = |id: &str| !id.is_empty() && text == format!("{id:?}");
+            if let Some((member_ref, _)) = context
+                .members
+                .iter()
+                .find(|(_, member)| is_match(&member.id))
+            {
+                return format!("<member {} of g{}>", member_ref.index, member_ref.group);
             }
             mask_uuid(&text.replace(&context.prefix, ""))
         }
@@ -222,23 +230,22 @@ fn is_generated_uuid(uuid: &str) -> bool {
 
 /// Returns whether an element is irrelevant to this run, for example because another run created
 /// it.
-// RENAME is_foreign is_unrelated_to_run
-fn is_foreign(item: &Value, context: &RunContext) -> bool {
+fn is_unrelated_to_run(item: &Value, context: &RunContext) -> bool {
     let Value::Fields(fields) = item else {
         return false;
     };
     // In multi-broker clusters, the internal topics are reassigned differently on each side, so
     // their metadata is not comparable.
     const INTERNAL_TOPICS: [&str; 2] = ["\"__consumer_offsets\"", "\"__transaction_state\""];
-    let is_theirs = |(_, value): &(String, Value)| {
+    let is_internal_topic = |(_, value): &(String, Value)| {
         matches!(value,
         Value::Leaf(text) if INTERNAL_TOPICS.contains(&text.as_str()))
     };
-    if context.ports.len() > 1 && fields.iter().any(is_theirs) {
+    if context.ports.len() > 1 && fields.iter().any(is_internal_topic) {
         return true;
     }
     // An election for all partitions may list a topic with no results.
-    let is_nothing = |(name, value): &(String, Value)| {
+    let is_empty_result = |(name, value): &(String, Value)| {
         name == "partition_result" && *value == Value::List(Vec::new())
     };
     fields.iter().any(|(_, value)| match value {
@@ -247,7 +254,7 @@ fn is_foreign(item: &Value, context: &RunContext) -> bool {
             name.starts_with(RUN_PREFIX) && !name.starts_with(&context.prefix)
         }
         Value::List(_) | Value::Fields(_) => false,
-    }) || fields.iter().any(is_nothing)
+    }) || fields.iter().any(is_empty_result)
 }
 
 #[cfg(test)]
@@ -255,8 +262,7 @@ mod tests {
     use super::*;
     use crate::suites::differential::context::Producer;
 
-    // RENAME known test_context
-    fn known() -> RunContext {
+    fn test_context() -> RunContext {
         let mut context = RunContext::new("run7.", 0, vec![9092]);
         context
             .topics
@@ -266,7 +272,7 @@ mod tests {
     }
 
     fn normalized(name: &str, text: &str) -> String {
-        normalize_leaf(name, text.to_owned(), &known())
+        normalize_leaf(name, text.to_owned(), &test_context())
     }
 
     #[test]
@@ -302,26 +308,17 @@ mod tests {
             ])
         };
         let parts = Value::List(vec![part("a", 2), part("b", 0), part("a", 1)]);
-        let found = normalize(parts, &known()).to_string();
-        let wanted = "[{topic: a, partitions: [{index: 1}, {index: 2}]}, {topic: b, partitions: \
+        let actual = normalize(parts, &test_context()).to_string();
+        let expected = "[{topic: a, partitions: [{index: 1}, {index: 2}]}, {topic: b, partitions: \
                       [{index: 0}]}]";
-        assert_eq!(found, wanted);
+        assert_eq!(actual, expected);
     }
 
     #[test]
     fn resources_of_other_runs_are_dropped() {
         let group = |name: &str| Value::fields([("group_id", Value::leaf(format!("{name:?}")))]);
         let list = Value::List(vec![group("run7.g0"), group("run70.g0"), group("other")]);
-        let wanted = Value::List(vec![group("g0"), group("other")]);
-        assert_eq!(normalize(list, &known()), wanted);
+        let expected = Value::List(vec![group("g0"), group("other")]);
+        assert_eq!(normalize(list, &test_context()), expected);
     }
 }
-// RENAME all about by_identity
-// RENAME all whole merged
-// RENAME all known existing
-// RENAME all is_it is_match
-// RENAME all who member_ref
-// RENAME all is_theirs is_internal_topic
-// RENAME all is_nothing is_empty_result
-// RENAME all found actual
-// RENAME all wanted expected

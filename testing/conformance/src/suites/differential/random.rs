@@ -34,9 +34,9 @@ impl Random {
     }
 
     /// Returns an element of `usual`, or of `rare` in 8 % of calls.
-    pub(crate) fn choose_mostly<T: Clone>(&mut self, usual: &[T], odd: &[T]) -> T {
+    pub(crate) fn choose_mostly<T: Clone>(&mut self, usual: &[T], rare: &[T]) -> T {
         match self.percent(8) {
-            true => self.choose(odd),
+            true => self.choose(rare),
             false => self.choose(usual),
         }
     }
@@ -47,4 +47,3 @@ impl Random {
         min + i16::try_from(self.below(width)).unwrap_or(0)
     }
 }
-// RENAME all odd rare

@@ -53,13 +53,13 @@ impl Clients {
         let mut ends = BTreeMap::new();
         for broker in 0..self.brokers.len() {
             for LatestOffset {
-                partition: place,
+                partition: partition_ref,
                 error,
                 end,
             } in self.latest_offsets(broker)?
             {
                 match error {
-                    0 => drop(ends.insert(place, end)),
+                    0 => drop(ends.insert(partition_ref, end)),
                     _ if RETRIABLE_ERRORS.contains(&error) => return Ok(false),
                     // The broker is not the leader.
                     _ => {}
@@ -69,15 +69,15 @@ impl Clients {
         let mut starts = BTreeMap::new();
         for broker in 0..self.brokers.len() {
             for LogRange {
-                partition: place,
+                partition: partition_ref,
                 error,
                 start,
                 watermark,
             } in self.log_ranges(broker, &ends)?
             {
                 let is_same = error == 0
-                    && Some(&watermark) == ends.get(&place)
-                    && *starts.entry(place).or_insert(start) == start;
+                    && Some(&watermark) == ends.get(&partition_ref)
+                    && *starts.entry(partition_ref).or_insert(start) == start;
                 if RETRIABLE_ERRORS.contains(&error) || error == 0 && !is_same {
                     return Ok(false);
                 }
@@ -89,37 +89,39 @@ impl Clients {
     /// Requests the latest offset of every partition from `broker`. Only the leader returns one.
     fn latest_offsets(&mut self, broker: usize) -> Result<Vec<LatestOffset>, Failure> {
         let topics = self.context.topics.keys();
-        let places = topics.flat_map(|topic| {
-            let place = |partition| PartitionRef {
+        let partition_refs = topics.flat_map(|topic| {
+            let partition_ref = |partition| PartitionRef {
                 topic: *topic,
                 index: partition,
             };
-            (0..PARTITIONS).map(place)
+            (0..PARTITIONS).map(partition_ref)
         });
         let spec = RequestSpec::ListOffsets {
-            partitions: places
-                .map(|place| (place, TimestampSpec::Special(-1)))
+            partitions: partition_refs
+                .map(|partition_ref| (partition_ref, TimestampSpec::Special(-1)))
                 .collect(),
             read_committed: false,
         };
-        let ResponseKind::ListOffsets(answer) =
+        let ResponseKind::ListOffsets(response) =
             self.call_broker(broker, LIST_OFFSETS_VERSION, &spec)?
         else {
             return Err("no offsets".to_owned());
         };
-        let mut found = Vec::new();
-        for topic in &answer.topics {
+        let mut results = Vec::new();
+        for topic in &response.topics {
             for partition in &topic.partitions {
-                if let Some(place) = self.partition_ref(&topic.name.0, partition.partition_index) {
-                    found.push(LatestOffset {
-                        partition: place,
+                if let Some(partition_ref) =
+                    self.partition_ref(&topic.name.0, partition.partition_index)
+                {
+                    results.push(LatestOffset {
+                        partition: partition_ref,
                         error: partition.error_code,
                         end: partition.offset,
                     });
                 }
             }
         }
-        Ok(found)
+        Ok(results)
     }
 
     /// Fetches at the given end offsets to get the broker's log start offset and high watermark for
@@ -129,8 +131,8 @@ impl Clients {
         broker: usize,
         ends: &BTreeMap<PartitionRef, i64>,
     ) -> Result<Vec<LogRange>, Failure> {
-        let from = ends.iter().map(|(place, end)| FetchSpec {
-            partition: *place,
+        let from = ends.iter().map(|(partition_ref, end)| FetchSpec {
+            partition: *partition_ref,
             offset: *end,
             max_bytes: 1,
             leader_epoch: -1,
@@ -143,15 +145,17 @@ impl Clients {
             min_bytes: 0,
             read_committed: false,
         };
-        let ResponseKind::Fetch(answer) = self.call_broker(broker, FETCH_VERSION, &spec)? else {
+        let ResponseKind::Fetch(response) = self.call_broker(broker, FETCH_VERSION, &spec)? else {
             return Err("no records".to_owned());
         };
-        let mut found = Vec::new();
-        for topic in &answer.responses {
+        let mut results = Vec::new();
+        for topic in &response.responses {
             for partition in &topic.partitions {
-                if let Some(place) = self.partition_ref(&topic.topic.0, partition.partition_index) {
-                    found.push(LogRange {
-                        partition: place,
+                if let Some(partition_ref) =
+                    self.partition_ref(&topic.topic.0, partition.partition_index)
+                {
+                    results.push(LogRange {
+                        partition: partition_ref,
                         error: partition.error_code,
                         start: partition.log_start_offset,
                         watermark: partition.high_watermark,
@@ -159,7 +163,7 @@ impl Clients {
                 }
             }
         }
-        Ok(found)
+        Ok(results)
     }
 
     fn call_broker(
@@ -170,9 +174,9 @@ impl Clients {
     ) -> Result<ResponseKind, Failure> {
         let request = request(spec, version, CLIENT, &self.context)?;
         let mut connection = self.take_connection(CLIENT, broker)?;
-        let answer = connection.call(spec.key(), version, &request);
+        let response = connection.call(spec.key(), version, &request);
         self.release_connection(CLIENT, broker, connection);
-        answer
+        response
     }
 
     fn partition_ref(&self, name: &str, partition: i32) -> Option<PartitionRef> {
@@ -184,7 +188,3 @@ impl Clients {
         })
     }
 }
-// RENAME all place partition_ref
-// RENAME all places partition_refs
-// RENAME all found results
-// RENAME all answer response

@@ -10,7 +10,7 @@ use kafka_protocol::protocol::{Decodable, StrBytes};
 use records::{Batch, TimestampType};
 use types::Timestamp;
 
-use super::context::{MARKER, Producer, RunContext};
+use super::context::{MARKER_TOPIC, Producer, RunContext};
 use super::spec::{GroupRequest, MemberRef, ProduceSpec, RequestSpec, Sequence, Session};
 use super::transactions;
 use super::tree::Value;
@@ -42,23 +42,24 @@ pub(crate) struct Exchange {
 
 impl Exchange {
     #[must_use]
-    pub(crate) fn new(key: ApiKey, version: i16, answer: RequestOutcome) -> Self {
+    pub(crate) fn new(key: ApiKey, version: i16, outcome: RequestOutcome) -> Self {
         Self {
             request: format!("{key:?} v{version}"),
-            outcome: answer,
+            outcome,
         }
     }
 }
 
 /// Decodes a response frame without its length prefix. Trailing bytes are an error.
 pub(crate) fn decode(key: ApiKey, version: i16, mut frame: Bytes) -> Result<ResponseKind, Failure> {
-    let say = |error: &dyn std::fmt::Display| format!("{key:?} v{version}: {error}");
+    let with_context = |error: &dyn std::fmt::Display| format!("{key:?} v{version}: {error}");
     ResponseHeader::decode(&mut frame, key.response_header_version(version))
-        .map_err(|error| say(&error))?;
-    let response = ResponseKind::decode(key, &mut frame, version).map_err(|error| say(&error))?;
+        .map_err(|error| with_context(&error))?;
+    let response =
+        ResponseKind::decode(key, &mut frame, version).map_err(|error| with_context(&error))?;
     match frame.remaining() {
         0 => Ok(response),
-        left => Err(say(&format!("{left} bytes are left"))),
+        left => Err(with_context(&format!("{left} bytes are left"))),
     }
 }
 
@@ -80,10 +81,10 @@ fn log_dirs_tree(mut response: DescribeLogDirsResponse) -> Value {
         directory.log_dir = StrBytes::from_static_str("<directory>");
         directory.total_bytes = directory.total_bytes.signum();
         directory.usable_bytes = directory.usable_bytes.signum();
-        let is_own = |name: &str| name.starts_with("__") || name == MARKER;
+        let is_internal = |name: &str| name.starts_with("__") || name == MARKER_TOPIC;
         directory
             .topics
-            .retain(|topic| !is_own(topic.name.as_str()));
+            .retain(|topic| !is_internal(topic.name.as_str()));
         // Batches that the broker recompresses differ in size.
         let topics = directory.topics.iter_mut();
         for partition in topics.flat_map(|topic| &mut topic.partitions) {
@@ -124,7 +125,7 @@ fn fetch_tree(mut response: FetchResponse) -> Value {
         .map(|partition| {
             let records = partition.records.take();
             records.map_or(Value::leaf("None"), |records| {
-                batches(records, partition.high_watermark)
+                batches_tree(records, partition.high_watermark)
             })
         })
         .collect();
@@ -154,14 +155,13 @@ fn insert_records(tree: &mut Value, records: &mut Vec<Value>) {
 
 /// Decodes the complete batches and ignores a trailing partial one. A batch at or above the high
 /// watermark is replaced with a marker text.
-// RENAME batches batches_tree
-fn batches(bytes: Bytes, high_watermark: i64) -> Value {
-    let whole = Batch::split_lenient(bytes).map_while(Result::ok);
+fn batches_tree(bytes: Bytes, high_watermark: i64) -> Value {
+    let complete = Batch::split_lenient(bytes).map_while(Result::ok);
     let tree = |batch: Batch| match batch.header().base_offset.0 < high_watermark {
         true => batch_tree(&batch),
         false => Value::leaf("a batch above the watermark"),
     };
-    Value::List(whole.map(tree).collect())
+    Value::List(complete.map(tree).collect())
 }
 
 /// Summarizes a record value. Control records are compared by length only, because they contain the
@@ -241,18 +241,20 @@ pub(crate) fn update_context(
                 advance_sequence(context, part, response);
             }
         }
-        (RequestSpec::DeleteRecords(of), _) => {
-            context.deleted.extend(of.iter().map(|(place, _)| *place))
-        }
+        (RequestSpec::DeleteRecords(target), _) => context
+            .truncated_partitions
+            .extend(target.iter().map(|(partition, _)| *partition)),
         (RequestSpec::InitProducer { producer, .. }, ResponseKind::InitProducerId(response))
             if response.error_code == 0 =>
         {
-            let given = Producer {
+            let assigned = Producer {
                 id: response.producer_id.0,
                 epoch: response.producer_epoch,
             };
-            context.producers.insert(*producer, given);
-            context.sequences.retain(|(of, ..), _| of != producer);
+            context.producers.insert(*producer, assigned);
+            context
+                .sequences
+                .retain(|(target, ..), _| target != producer);
         }
         (RequestSpec::Fetch { session, .. }, ResponseKind::Fetch(response)) => {
             let (id, epoch) = context.sessions.get(&client).copied().unwrap_or((0, 0));
@@ -287,8 +289,8 @@ fn remove_members(context: &mut RunContext, members: &[MemberRef], response: &Le
         true => vec![response.error_code],
         false => codes.collect(),
     };
-    let gone = members.iter().zip(codes).filter(|(_, code)| *code == 0);
-    for (who, _) in gone {
+    let departed = members.iter().zip(codes).filter(|(_, code)| *code == 0);
+    for (who, _) in departed {
         context.members.remove(who);
     }
 }
@@ -310,15 +312,6 @@ fn advance_sequence(context: &mut RunContext, part: &ProduceSpec, response: &Pro
         .any(|partition| partition.index == part.partition.index && partition.error_code == 0);
     if is_stored {
         let key = (producer, part.partition.topic, part.partition.index);
-        *context.sequences.entry(key).or_insert(0) += part.batch.count();
+        *context.sequences.entry(key).or_insert(0) += part.batch.record_count();
     }
 }
-// RENAME all answer outcome
-// RENAME all say with_context
-// RENAME all is_own is_internal
-// RENAME all whole complete
-// RENAME all place partition
-// RENAME all given assigned
-// RENAME all who member
-// RENAME all gone departed
-// RENAME all of target

@@ -15,7 +15,7 @@ use kafka_protocol::protocol::StrBytes;
 
 use super::clients::Clients;
 use super::connection::RawConnection;
-use super::context::{MARKER, RunContext};
+use super::context::{MARKER_TOPIC, RunContext};
 use super::requests::request;
 use super::response::{Exchange, RequestOutcome};
 use super::spec::{ConfigResource, RequestSpec, Step};
@@ -34,8 +34,7 @@ const TOPIC_RESOURCE: i8 = 2;
 
 /// A running cluster under test.
 #[derive(Debug)]
-// RENAME Side ClusterUnderTest
-pub(crate) struct Side {
+pub(crate) struct ClusterUnderTest {
     cluster: Cluster,
     brokers: Vec<SocketAddr>,
     marker_value: i64,
@@ -51,12 +50,12 @@ pub(crate) struct StepResult {
 impl StepResult {
     /// Returns whether any request timed out.
     pub(crate) fn has_timeout(&self) -> bool {
-        let mut said = self.exchanges.iter();
-        said.any(|said| said.outcome == RequestOutcome::TimedOut)
+        let mut exchange = self.exchanges.iter();
+        exchange.any(|exchange| exchange.outcome == RequestOutcome::TimedOut)
     }
 }
 
-impl Side {
+impl ClusterUnderTest {
     /// Prepares a running cluster: creates the marker topic and waits for the coordinators.
     pub(crate) fn new(cluster: Cluster) -> Result<Self, Failure> {
         let brokers = cluster.bootstrap();
@@ -64,9 +63,9 @@ impl Side {
         let brokers: Result<Vec<SocketAddr>, _> = brokers.collect();
         let brokers = brokers.map_err(|error| error.to_string())?;
         let admin = cluster.admin();
-        admin.create(&NewTopic::placed(MARKER, &[&[0]]))?;
+        admin.create(&NewTopic::with_assignment(MARKER_TOPIC, &[&[0]]))?;
         until(SETTLE_TIMEOUT, "groups have coordinators", || {
-            admin.coordinator(MARKER).map(Some)
+            admin.coordinator(MARKER_TOPIC).map(Some)
         })?;
         until(SETTLE_TIMEOUT, "transactions have coordinators", || {
             transactions::coordinators_ready(&brokers)
@@ -82,7 +81,7 @@ impl Side {
         // Each broker must get a block of producer IDs from the controller before it can assign
         // one.
         for broker in &brokers {
-            Admin::of(vec![broker.to_string()]).producer_id()?;
+            Admin::of(vec![broker.to_string()]).allocate_producer_id()?;
         }
         Ok(Self {
             cluster,
@@ -96,11 +95,11 @@ impl Side {
     pub(crate) fn supported_apis(&self) -> Result<Vec<i16>, Failure> {
         let first = self.brokers.first().ok_or("no broker")?;
         let request = RequestKind::ApiVersions(ApiVersionsRequest::default());
-        let answer = RawConnection::open(*first)?.call(ApiKey::ApiVersions, 0, &request)?;
-        let ResponseKind::ApiVersions(answer) = answer else {
+        let response = RawConnection::open(*first)?.call(ApiKey::ApiVersions, 0, &request)?;
+        let ResponseKind::ApiVersions(response) = response else {
             return Err("no versions".to_owned());
         };
-        Ok(answer.api_keys.iter().map(|offer| offer.api_key).collect())
+        Ok(response.api_keys.iter().map(|api| api.api_key).collect())
     }
 
     /// Runs the steps with new clients, cleans up, and returns the exchanges. Fails if a request
@@ -112,36 +111,37 @@ impl Side {
         steps: &[&Step],
     ) -> Result<Vec<StepResult>, Failure> {
         let mut clients = Clients::new(&self.brokers, prefix, now);
-        let mut answers = Vec::new();
-        for together in steps.chunk_by(|before, step| step.is_pipelined_after(before)) {
-            answers.push(StepResult {
-                steps: together.len(),
-                exchanges: clients.execute(together)?,
+        let mut results = Vec::new();
+        for pipelined in steps.chunk_by(|before, step| step.is_pipelined_after(before)) {
+            results.push(StepResult {
+                steps: pipelined.len(),
+                exchanges: clients.execute(pipelined)?,
             });
-            let mut asks = together.iter().filter_map(|step| step.spec());
-            if asks.clone().any(RequestSpec::ends_transaction) {
+            let mut specs = pipelined.iter().filter_map(|step| step.spec());
+            if specs.clone().any(RequestSpec::ends_transaction) {
                 clients.wait_for_transactions()?;
             }
-            if asks.clone().any(RequestSpec::changes_metadata) {
-                self.settle()?;
-                if asks.clone().any(RequestSpec::alters_broker_configs) {
+            if specs.clone().any(RequestSpec::changes_metadata) {
+                self.wait_for_metadata()?;
+                if specs.clone().any(RequestSpec::alters_broker_configs) {
                     clients.reconnect();
                 }
                 clients.refresh_topic_ids()?;
             }
-            if asks.any(|ask| ask.changes_metadata() || ask.changes_records()) {
+            if specs.any(|request_spec| {
+                request_spec.changes_metadata() || request_spec.changes_records()
+            }) {
                 clients.wait_for_replicas()?;
             }
         }
         self.clean_up(steps, clients.context())?;
-        Ok(answers)
+        Ok(results)
     }
 
     /// Waits until every broker has applied all metadata changes. It takes two marker updates,
     /// because only the second is certain to be published after everything that came with or before
     /// the first.
-    // RENAME settle wait_for_metadata
-    fn settle(&mut self) -> Result<(), Failure> {
+    fn wait_for_metadata(&mut self) -> Result<(), Failure> {
         // Completing a reassignment changes metadata too, so wait for that first.
         if self.brokers.len() > 1 {
             let admin = self.cluster.admin();
@@ -157,15 +157,15 @@ impl Side {
                 .with_value(Some(mark.clone()));
             let resource = AlterConfigsResource::default()
                 .with_resource_type(TOPIC_RESOURCE)
-                .with_resource_name(StrBytes::from_static_str(MARKER))
+                .with_resource_name(StrBytes::from_static_str(MARKER_TOPIC))
                 .with_configs(vec![config]);
             let change = IncrementalAlterConfigsRequest::default().with_resources(vec![resource]);
             let change = RequestKind::IncrementalAlterConfigs(change);
-            let answer = self.call(ApiKey::IncrementalAlterConfigs, 1, &change)?;
-            if let ResponseKind::IncrementalAlterConfigs(answer) = answer
-                && let Some(refused) = answer.responses.iter().find(|it| it.error_code != 0)
+            let response = self.call(ApiKey::IncrementalAlterConfigs, 1, &change)?;
+            if let ResponseKind::IncrementalAlterConfigs(response) = response
+                && let Some(rejected) = response.responses.iter().find(|it| it.error_code != 0)
             {
-                return Err(format!("the marker update was rejected: {refused:?}"));
+                return Err(format!("the marker update was rejected: {rejected:?}"));
             }
             for broker in &self.brokers {
                 wait_for_marker(*broker, &mark)?;
@@ -193,13 +193,13 @@ impl Side {
     /// Deletes the run's topics and reverts its cluster-wide changes.
     fn clean_up(&mut self, steps: &[&Step], context: &RunContext) -> Result<(), Failure> {
         let topics = context.topics.keys().copied().collect();
-        let gone = RequestSpec::DeleteTopics {
+        let delete = RequestSpec::DeleteTopics {
             topics,
             by_id: false,
         };
-        self.call(ApiKey::DeleteTopics, 6, &request(&gone, 6, 0, context)?)?;
-        let mut asks = steps.iter().filter_map(|step| step.spec());
-        let undone = asks.clone().filter_map(|ask| match ask {
+        self.call(ApiKey::DeleteTopics, 6, &request(&delete, 6, 0, context)?)?;
+        let mut specs = steps.iter().filter_map(|step| step.spec());
+        let undone = specs.clone().filter_map(|request_spec| match request_spec {
             RequestSpec::Security(spec) => spec.undo().map(RequestSpec::Security),
             _ => None,
         });
@@ -210,22 +210,22 @@ impl Side {
             is_undone = true;
         }
         if is_undone {
-            self.settle()?;
+            self.wait_for_metadata()?;
         }
-        if asks.any(RequestSpec::alters_broker_configs) {
+        if specs.any(RequestSpec::alters_broker_configs) {
             // A request that removes the cluster-level `min.insync.replicas` is rejected entirely.
             let minimum = vec![("min.insync.replicas", Some("1"))];
-            for of in [
+            for resource in [
                 (ConfigResource::Broker(0), Vec::new()),
                 (ConfigResource::Cluster, minimum),
             ] {
                 let reset = RequestSpec::AlterConfigs {
-                    resources: vec![of],
+                    resources: vec![resource],
                     validate_only: false,
                 };
                 self.call(ApiKey::AlterConfigs, 2, &request(&reset, 2, 0, context)?)?;
             }
-            self.settle()?;
+            self.wait_for_metadata()?;
         }
         Ok(())
     }
@@ -244,11 +244,11 @@ fn place_coordinators(cluster: &Cluster, topic: &str) -> Result<(), Failure> {
     })?;
     admin.elect_preferred(topic, &[0, 1, 2, 3])?;
     until(SETTLE_TIMEOUT, "the preferred replicas lead", || {
-        let led = admin.topic(topic)?.partitions;
-        let as_placed = led
+        let partitions = admin.topic(topic)?.partitions;
+        let preferred_leads = partitions
             .iter()
             .all(|view| view.replicas.first() == Some(&view.leader));
-        Ok(as_placed.then_some(()))
+        Ok(preferred_leads.then_some(()))
     })
 }
 
@@ -257,18 +257,18 @@ fn group_coordinators_ready(brokers: &[SocketAddr]) -> Result<Option<()>, Failur
     /// `COORDINATOR_LOAD_IN_PROGRESS`, `COORDINATOR_NOT_AVAILABLE` and `NOT_COORDINATOR`.
     const COORDINATOR_ERRORS: [i16; 3] = [14, 15, 16];
     let names: Vec<StrBytes> = (0..30)
-        .map(|number| StrBytes::from_string(format!("{MARKER}-{number}")))
+        .map(|number| StrBytes::from_string(format!("{MARKER_TOPIC}-{number}")))
         .collect();
     let mut missing = names.clone();
     for broker in brokers {
         let groups = names.iter().cloned().map(GroupId).collect();
         let request = DescribeGroupsRequest::default().with_groups(groups);
         let request = RequestKind::DescribeGroups(request);
-        let answer = RawConnection::open(*broker)?.call(ApiKey::DescribeGroups, 5, &request)?;
-        let ResponseKind::DescribeGroups(answer) = answer else {
+        let response = RawConnection::open(*broker)?.call(ApiKey::DescribeGroups, 5, &request)?;
+        let ResponseKind::DescribeGroups(response) = response else {
             return Ok(None);
         };
-        for group in answer.groups {
+        for group in response.groups {
             if !COORDINATOR_ERRORS.contains(&group.error_code) {
                 missing.retain(|name| *name != group.group_id.0);
             }
@@ -281,20 +281,20 @@ fn wait_for_marker(broker: SocketAddr, mark: &StrBytes) -> Result<(), Failure> {
     let mut connection = RawConnection::open(broker)?;
     let resource = DescribeConfigsResource::default()
         .with_resource_type(TOPIC_RESOURCE)
-        .with_resource_name(StrBytes::from_static_str(MARKER))
+        .with_resource_name(StrBytes::from_static_str(MARKER_TOPIC))
         .with_configuration_keys(Some(vec![StrBytes::from_static_str(MARKER_CONFIG)]));
     let request = DescribeConfigsRequest::default().with_resources(vec![resource]);
     let request = RequestKind::DescribeConfigs(request);
-    let end = Instant::now() + SETTLE_TIMEOUT;
-    while Instant::now() < end {
-        let Ok(answer) = connection.call(ApiKey::DescribeConfigs, 4, &request) else {
+    let deadline = Instant::now() + SETTLE_TIMEOUT;
+    while Instant::now() < deadline {
+        let Ok(response) = connection.call(ApiKey::DescribeConfigs, 4, &request) else {
             connection = RawConnection::open(broker)?;
             continue;
         };
-        let ResponseKind::DescribeConfigs(answer) = answer else {
+        let ResponseKind::DescribeConfigs(response) = response else {
             return Err("no settings".to_owned());
         };
-        let mut configs = answer.results.iter().flat_map(|result| &result.configs);
+        let mut configs = response.results.iter().flat_map(|result| &result.configs);
         if configs.any(|config| config.value.as_ref() == Some(mark)) {
             return Ok(());
         }
@@ -303,16 +303,3 @@ fn wait_for_marker(broker: SocketAddr, mark: &StrBytes) -> Result<(), Failure> {
     }
     Err(format!("{broker} did not apply the marker update in time"))
 }
-// RENAME all said exchange
-// RENAME all answers results
-// RENAME all together pipelined
-// RENAME all asks specs
-// RENAME all ask request_spec
-// RENAME all refused rejected
-// RENAME all gone delete
-// RENAME all of resource
-// RENAME all led partitions
-// RENAME all as_placed preferred_leads
-// RENAME all end deadline
-// RENAME all offer api
-// RENAME all answer response

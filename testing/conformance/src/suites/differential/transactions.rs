@@ -11,7 +11,7 @@ use kafka_protocol::protocol::StrBytes;
 
 use super::clients::Clients;
 use super::connection::RawConnection;
-use super::context::{MARKER, Producer, RunContext, TRANSACTIONAL_IDS};
+use super::context::{MARKER_TOPIC, Producer, RunContext, TRANSACTIONAL_IDS};
 use super::spec::TransactionRequest;
 use crate::Failure;
 use crate::harness::cluster::until;
@@ -24,22 +24,43 @@ pub(super) fn update_context(
     spec: &TransactionRequest,
     response: &ResponseKind,
 ) {
-    let (by, given) = match (spec, response) {
-        (TransactionRequest::Init { producer: by, .. }, ResponseKind::InitProducerId(response)) => {
+    let (producer_ref, result) = match (spec, response) {
+        (
+            TransactionRequest::Init {
+                producer: producer_ref,
+                ..
+            },
+            ResponseKind::InitProducerId(response),
+        ) => {
             let epoch = response.producer_epoch;
-            (by, (response.error_code, response.producer_id.0, epoch))
+            (
+                producer_ref,
+                (response.error_code, response.producer_id.0, epoch),
+            )
         }
-        (TransactionRequest::End { producer: by, .. }, ResponseKind::EndTxn(response)) => {
+        (
+            TransactionRequest::End {
+                producer: producer_ref,
+                ..
+            },
+            ResponseKind::EndTxn(response),
+        ) => {
             let epoch = response.producer_epoch;
-            (by, (response.error_code, response.producer_id.0, epoch))
+            (
+                producer_ref,
+                (response.error_code, response.producer_id.0, epoch),
+            )
         }
-        (TransactionRequest::Write(by, place, 0), ResponseKind::Produce(response)) => {
+        (
+            TransactionRequest::Write(producer_ref, partition_ref, 0),
+            ResponseKind::Produce(response),
+        ) => {
             let mut partitions = response
                 .responses
                 .iter()
                 .flat_map(|topic| &topic.partition_responses);
             if partitions.all(|partition| partition.error_code == 0) {
-                let key = (by.id, place.topic, place.index);
+                let key = (producer_ref.id, partition_ref.topic, partition_ref.index);
                 *context.transaction_sequences.entry(key).or_insert(0) += 1;
             }
             return;
@@ -48,27 +69,26 @@ pub(super) fn update_context(
     };
     // EndTxn returns a producer ID and epoch only in versions that bump the epoch after each
     // transaction.
-    if let (0, id @ 0.., epoch) = given {
+    if let (0, id @ 0.., epoch) = result {
         context
             .transactional_producers
-            .insert(by.id, Producer { id, epoch });
+            .insert(producer_ref.id, Producer { id, epoch });
         context
             .transaction_sequences
-            .retain(|(id, ..), _| *id != by.id);
+            .retain(|(id, ..), _| *id != producer_ref.id);
     }
 }
 
 /// Returns the error code and transaction state that `broker` reports for each transactional ID.
-// RENAME states describe_states
-fn states(broker: SocketAddr, ids: &[StrBytes]) -> Result<Vec<(i16, String)>, Failure> {
+fn describe_states(broker: SocketAddr, ids: &[StrBytes]) -> Result<Vec<(i16, String)>, Failure> {
     let ids = ids.iter().cloned().map(TransactionalId).collect();
     let request = DescribeTransactionsRequest::default().with_transactional_ids(ids);
     let request = RequestKind::DescribeTransactions(request);
-    let answer = RawConnection::open(broker)?.call(ApiKey::DescribeTransactions, 0, &request)?;
-    let ResponseKind::DescribeTransactions(answer) = answer else {
+    let response = RawConnection::open(broker)?.call(ApiKey::DescribeTransactions, 0, &request)?;
+    let ResponseKind::DescribeTransactions(response) = response else {
         return Err("no transactions".to_owned());
     };
-    let states = answer.transaction_states.into_iter();
+    let states = response.transaction_states.into_iter();
     Ok(states
         .map(|state| (state.error_code, state.transaction_state.to_string()))
         .collect())
@@ -81,19 +101,19 @@ pub(super) fn coordinators_ready(brokers: &[SocketAddr]) -> Result<Option<()>, F
     let first = *brokers.first().ok_or("no broker")?;
     // The first FindCoordinator request creates the transaction state topic.
     let find = FindCoordinatorRequest::default()
-        .with_key(StrBytes::from_static_str(MARKER))
+        .with_key(StrBytes::from_static_str(MARKER_TOPIC))
         .with_key_type(1);
     let find = RequestKind::FindCoordinator(find);
     RawConnection::open(first)?.call(ApiKey::FindCoordinator, 1, &find)?;
-    let ids = (0..30).map(|number| StrBytes::from_string(format!("{MARKER}-{number}")));
+    let ids = (0..30).map(|number| StrBytes::from_string(format!("{MARKER_TOPIC}-{number}")));
     let ids: Vec<StrBytes> = ids.collect();
     let mut is_served = vec![false; ids.len()];
     for broker in brokers {
-        for (known, (error, _)) in is_served.iter_mut().zip(states(*broker, &ids)?) {
-            *known |= !COORDINATOR_ERRORS.contains(&error);
+        for (served, (error, _)) in is_served.iter_mut().zip(describe_states(*broker, &ids)?) {
+            *served |= !COORDINATOR_ERRORS.contains(&error);
         }
     }
-    Ok(is_served.iter().all(|known| *known).then_some(()))
+    Ok(is_served.iter().all(|served| *served).then_some(()))
 }
 
 impl Clients {
@@ -104,7 +124,7 @@ impl Clients {
             .collect();
         until(TIMEOUT, "transactions have ended", || {
             for broker in &self.brokers {
-                let states = states(*broker, &ids)?;
+                let states = describe_states(*broker, &ids)?;
                 if states.iter().any(|(_, state)| state.starts_with("Prepare")) {
                     return Ok(None);
                 }
@@ -113,8 +133,3 @@ impl Clients {
         })
     }
 }
-// RENAME all by producer_ref
-// RENAME all given result
-// RENAME all place partition_ref
-// RENAME all known served
-// RENAME all answer response

@@ -23,7 +23,7 @@ impl Value {
         Parser {
             rest: text.chars().peekable(),
         }
-        .value()
+        .parse_value()
     }
 
     #[must_use]
@@ -45,16 +45,16 @@ impl fmt::Display for Value {
             Self::List(items) => {
                 f.write_str("[")?;
                 for (at, item) in items.iter().enumerate() {
-                    let between = if at == 0 { "" } else { ", " };
-                    write!(f, "{between}{item}")?;
+                    let separator = if at == 0 { "" } else { ", " };
+                    write!(f, "{separator}{item}")?;
                 }
                 f.write_str("]")
             }
             Self::Fields(fields) => {
                 f.write_str("{")?;
                 for (at, (name, value)) in fields.iter().enumerate() {
-                    let between = if at == 0 { "" } else { ", " };
-                    write!(f, "{between}{name}: {value}")?;
+                    let separator = if at == 0 { "" } else { ", " };
+                    write!(f, "{separator}{name}: {value}")?;
                 }
                 f.write_str("}")
             }
@@ -71,20 +71,18 @@ impl Parser<'_> {
         while self.rest.next_if(|c| unwanted.contains(c)).is_some() {}
     }
 
-    // RENAME value parse_value
-    fn value(&mut self) -> Value {
+    fn parse_value(&mut self) -> Value {
         self.skip(&[' ']);
         match self.rest.peek() {
-            Some('[') => Value::List(self.items(']')),
-            Some('{') => Value::Fields(self.fields()),
-            Some('"') => Value::Leaf(self.quoted()),
-            _ => self.word(),
+            Some('[') => Value::List(self.parse_items(']')),
+            Some('{') => Value::Fields(self.parse_fields()),
+            Some('"') => Value::Leaf(self.parse_quoted()),
+            _ => self.parse_word(),
         }
     }
 
     /// Parses values up to the closing bracket `end`.
-    // RENAME items parse_items
-    fn items(&mut self, end: char) -> Vec<Value> {
+    fn parse_items(&mut self, end: char) -> Vec<Value> {
         self.rest.next();
         let mut items = Vec::new();
         loop {
@@ -95,14 +93,13 @@ impl Parser<'_> {
                     self.rest.next();
                     return items;
                 }
-                Some(_) => items.push(self.value()),
+                Some(_) => items.push(self.parse_value()),
             }
         }
     }
 
     /// Parses named fields up to the closing brace.
-    // RENAME fields parse_fields
-    fn fields(&mut self) -> Vec<(String, Value)> {
+    fn parse_fields(&mut self) -> Vec<(String, Value)> {
         self.rest.next();
         let mut fields = Vec::new();
         loop {
@@ -114,16 +111,15 @@ impl Parser<'_> {
                     return fields;
                 }
                 Some(_) => {
-                    let name = self.until(&[':', '}']);
+                    let name = self.take_until(&[':', '}']);
                     self.skip(&[':']);
-                    fields.push((name, self.value()));
+                    fields.push((name, self.parse_value()));
                 }
             }
         }
     }
 
-    // RENAME until take_until
-    fn until(&mut self, ends: &[char]) -> String {
+    fn take_until(&mut self, ends: &[char]) -> String {
         let mut text = String::new();
         while let Some(c) = self.rest.next_if(|c| !ends.contains(c)) {
             text.push(c);
@@ -131,8 +127,7 @@ impl Parser<'_> {
         text
     }
 
-    // RENAME quoted parse_quoted
-    fn quoted(&mut self) -> String {
+    fn parse_quoted(&mut self) -> String {
         let mut text = String::from('"');
         self.rest.next();
         while let Some(c) = self.rest.next() {
@@ -147,23 +142,22 @@ impl Parser<'_> {
     }
 
     /// Parses a number, a byte string, or a type name with its contents.
-    // RENAME word parse_word
-    fn word(&mut self) -> Value {
-        let word = self.until(&[' ', ',', '(', '{', '[', ']', '}', ')', '"']);
+    fn parse_word(&mut self) -> Value {
+        let word = self.take_until(&[' ', ',', '(', '{', '[', ']', '}', ')', '"']);
         match self.rest.peek() {
-            Some('"') => Value::Leaf(word + &self.quoted()),
+            Some('"') => Value::Leaf(word + &self.parse_quoted()),
             Some('(') => {
-                let mut held = self.items(')');
-                match held.len() {
-                    1 => held.remove(0),
-                    _ => Value::List(held),
+                let mut contents = self.parse_items(')');
+                match contents.len() {
+                    1 => contents.remove(0),
+                    _ => Value::List(contents),
                 }
             }
             Some(' ') => {
                 // `Name { … }` starts a struct. Any other word is a leaf.
                 self.skip(&[' ']);
                 match self.rest.peek() {
-                    Some('{') => Value::Fields(self.fields()),
+                    Some('{') => Value::Fields(self.parse_fields()),
                     _ => Value::Leaf(word),
                 }
             }
@@ -211,7 +205,7 @@ mod tests {
             others: BTreeMap::new(),
         };
         let tree = Value::from_debug(&Some(outer));
-        let wanted = Value::fields([
+        let expected = Value::fields([
             ("first", Value::leaf(-7)),
             (
                 "inner",
@@ -227,9 +221,6 @@ mod tests {
             ("none", Value::leaf("None")),
             ("others", Value::Fields(Vec::new())),
         ]);
-        assert_eq!(tree, wanted, "{tree}");
+        assert_eq!(tree, expected, "{tree}");
     }
 }
-// RENAME all held contents
-// RENAME all between separator
-// RENAME all wanted expected

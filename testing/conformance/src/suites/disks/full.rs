@@ -8,7 +8,7 @@ use protocol::ErrorCode;
 
 use super::{admin, produce, read_all};
 use crate::Failure;
-use crate::harness::brokers::{Broker, Kind, check_small_disk_support};
+use crate::harness::brokers::{Broker, BrokerKind, check_small_disk_support};
 use crate::harness::cluster::{NewTopic, until};
 use crate::report::Outcome;
 
@@ -25,22 +25,22 @@ const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Fills the disk twice: with the default reserved space (`highwater.disk.reserve.bytes`) and with
 /// none.
-pub(super) fn suite(kind: &Kind) -> Vec<Outcome> {
-    let reserved =
+pub(super) fn suite(kind: &BrokerKind) -> Vec<Outcome> {
+    let with_reserve =
         "disks: a full disk rejects writes, and accepts them again when a topic is deleted";
-    let to_the_end = "disks: a disk that is full to its last byte loses nothing";
-    if let Err(why) = check_small_disk_support() {
-        return [reserved, to_the_end]
-            .map(|name| Outcome::impossible(name, &why))
+    let without_reserve = "disks: a disk that is full to its last byte loses nothing";
+    if let Err(reason) = check_small_disk_support() {
+        return [with_reserve, without_reserve]
+            .map(|name| Outcome::impossible(name, &reason))
             .into();
     }
     vec![
-        Outcome::of(reserved, rejects_writes_then_recovers(kind)),
-        Outcome::of(to_the_end, survives_without_reserve(kind)),
+        Outcome::of(with_reserve, rejects_writes_then_recovers(kind)),
+        Outcome::of(without_reserve, survives_without_reserve(kind)),
     ]
 }
 
-fn start(kind: &Kind, setting: &str) -> Result<Broker, Failure> {
+fn start(kind: &BrokerKind, setting: &str) -> Result<Broker, Failure> {
     // Remove deleted logs almost immediately.
     let settings = [
         "log.segment.delete.delay.ms=100",
@@ -51,21 +51,20 @@ fn start(kind: &Kind, setting: &str) -> Result<Broker, Failure> {
     ];
     let broker = Broker::start_on_small_disk(kind.clone(), &settings, DISK_BYTES)?;
     for topic in ["kept", "dropped"] {
-        admin(&broker).create(&NewTopic::spread(topic, 1, 1))?;
+        admin(&broker).create(&NewTopic::auto_assigned(topic, 1, 1))?;
     }
     Ok(broker)
 }
 
 /// Writes until the broker rejects a record, which must be with a retriable error. Returns the
 /// number of accepted records.
-// RENAME fill produce_until_full
-fn fill(broker: &Broker, topic: &str) -> Result<i64, Failure> {
+fn produce_until_full(broker: &Broker, topic: &str) -> Result<i64, Failure> {
     let value = vec![b'v'; RECORD_BYTES];
-    for taken in 0..RECORDS_MAX {
+    for accepted in 0..RECORDS_MAX {
         match produce(broker, topic, &value)? {
             0 => {}
             code if code == ErrorCode::KafkaStorageError.code() => {
-                return i64::try_from(taken).map_err(|error| error.to_string());
+                return i64::try_from(accepted).map_err(|error| error.to_string());
             }
             code => return Err(format!("rejected with error {code}")),
         }
@@ -85,18 +84,18 @@ fn wait_until_writable(broker: &Broker, topic: &str) -> Result<(), Failure> {
 }
 
 /// Checks that the topic has all acknowledged records and no rejected ones.
-fn check_record_count(broker: &Broker, topic: &str, taken: i64) -> Result<(), Failure> {
-    let found = read_all(broker, topic)?;
-    if found == taken {
+fn check_record_count(broker: &Broker, topic: &str, accepted: i64) -> Result<(), Failure> {
+    let stored = read_all(broker, topic)?;
+    if stored == accepted {
         Ok(())
     } else {
         Err(format!(
-            "{topic}: {taken} records were acknowledged, {found} are there"
+            "{topic}: {accepted} records were acknowledged, {stored} are there"
         ))
     }
 }
 
-fn rejects_writes_then_recovers(kind: &Kind) -> Result<(), Failure> {
+fn rejects_writes_then_recovers(kind: &BrokerKind) -> Result<(), Failure> {
     let mut broker = start(kind, "")?;
     let value = vec![b'v'; RECORD_BYTES];
     for _ in 0..4 {
@@ -104,11 +103,11 @@ fn rejects_writes_then_recovers(kind: &Kind) -> Result<(), Failure> {
             return Err("a record was rejected although the disk has space".to_owned());
         }
     }
-    let dropped = fill(&broker, "dropped")?;
-    let kept = 4 + fill(&broker, "kept")?;
+    let dropped = produce_until_full(&broker, "dropped")?;
+    let kept = 4 + produce_until_full(&broker, "kept")?;
     // Metadata operations and reads still work.
     let admin = admin(&broker);
-    admin.create(&NewTopic::spread("made-while-full", 1, 1))?;
+    admin.create(&NewTopic::auto_assigned("made-while-full", 1, 1))?;
     admin.delete("made-while-full")?;
     admin.topic("kept")?;
     check_record_count(&broker, "dropped", dropped)?;
@@ -119,12 +118,12 @@ fn rejects_writes_then_recovers(kind: &Kind) -> Result<(), Failure> {
     broker.stop()
 }
 
-fn survives_without_reserve(kind: &Kind) -> Result<(), Failure> {
+fn survives_without_reserve(kind: &BrokerKind) -> Result<(), Failure> {
     let mut broker = start(kind, "highwater.disk.reserve.bytes=0")?;
     let filler = private_log_dir(&broker)?.join("filler");
     let written = std::fs::write(&filler, vec![0; FILLER_BYTES]);
     written.map_err(|error| format!("{}: {error}", filler.display()))?;
-    let taken = fill(&broker, "kept")?;
+    let accepted = produce_until_full(&broker, "kept")?;
     // Write ever smaller records until not even one byte fits.
     let mut more = 0;
     for value in [&[b'v'; 64 << 10][..], &[b'v'; 4 << 10], b"v"] {
@@ -132,10 +131,10 @@ fn survives_without_reserve(kind: &Kind) -> Result<(), Failure> {
             more += 1;
         }
     }
-    check_record_count(&broker, "kept", taken + more)?;
+    check_record_count(&broker, "kept", accepted + more)?;
     std::fs::remove_file(&filler).map_err(|error| error.to_string())?;
     wait_until_writable(&broker, "kept")?;
-    check_record_count(&broker, "kept", taken + more + 1)?;
+    check_record_count(&broker, "kept", accepted + more + 1)?;
     broker.stop()
 }
 
@@ -146,8 +145,3 @@ fn private_log_dir(broker: &Broker) -> Result<PathBuf, Failure> {
     let below_root = data.strip_prefix("/").map_err(|error| error.to_string())?;
     Ok(PathBuf::from(format!("/proc/{id}/root")).join(below_root))
 }
-// RENAME all taken accepted
-// RENAME all found stored
-// RENAME all reserved with_reserve
-// RENAME all to_the_end without_reserve
-// RENAME all why reason

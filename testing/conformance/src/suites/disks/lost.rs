@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use super::{admin, produce, read_all};
 use crate::Failure;
-use crate::harness::brokers::{Broker, Kind};
+use crate::harness::brokers::{Broker, BrokerKind};
 use crate::harness::cluster::{NewTopic, until};
 use crate::report::Outcome;
 
@@ -20,8 +20,7 @@ const RECORDS: i64 = 20;
 const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// A set of files to remove before a restart.
-// RENAME Loss MissingFilesCase
-struct Loss {
+struct MissingFilesCase {
     name: &'static str,
     /// Selects the paths to remove, relative to the log directory.
     removes: fn(&str) -> bool,
@@ -29,36 +28,34 @@ struct Loss {
     expected_error: &'static [&'static str],
 }
 
-// RENAME METADATA METADATA_DIR
-const METADATA: &str = "__cluster_metadata-0";
+const METADATA_DIR: &str = "__cluster_metadata-0";
 
-// RENAME LOSSES CASES
-const LOSSES: [Loss; 6] = [
-    Loss {
+const CASES: [MissingFilesCase; 6] = [
+    MissingFilesCase {
         name: "meta.properties",
         removes: |path| path == "meta.properties",
         expected_error: &["meta.properties", "restore the file"],
     },
-    Loss {
+    MissingFilesCase {
         name: "the directory of the metadata log",
-        removes: |path| path == METADATA,
-        expected_error: &[METADATA, "from a backup"],
+        removes: |path| path == METADATA_DIR,
+        expected_error: &[METADATA_DIR, "from a backup"],
     },
-    Loss {
+    MissingFilesCase {
         name: "all files of the metadata log, but not its vote",
         removes: |path| {
             let mut parts = path.split('/');
-            parts.next() == Some(METADATA)
+            parts.next() == Some(METADATA_DIR)
                 && parts.next().is_some_and(|name| !name.contains("-state"))
         },
-        expected_error: &[METADATA, "from a backup"],
+        expected_error: &[METADATA_DIR, "from a backup"],
     },
-    Loss {
+    MissingFilesCase {
         name: "the vote of the controller",
         removes: |path| path.ends_with("quorum-state") || path.ends_with("voter-state"),
         expected_error: &[],
     },
-    Loss {
+    MissingFilesCase {
         name: "all checkpoints and markers",
         removes: |path| {
             !path.contains('/')
@@ -68,7 +65,7 @@ const LOSSES: [Loss; 6] = [
         },
         expected_error: &[],
     },
-    Loss {
+    MissingFilesCase {
         name: "everything beside the segments of the partitions",
         removes: |path| path.starts_with(TOPIC) && path.contains('/') && !path.ends_with(".log"),
         expected_error: &[],
@@ -76,23 +73,27 @@ const LOSSES: [Loss; 6] = [
 ];
 
 /// Runs each case after a clean shutdown and after a kill.
-pub(super) fn suite(kind: &Kind) -> Vec<Outcome> {
-    // RENAME ALL MISSING_FILES_CHECK
-    const ALL: &str = "disks: missing metadata deletes nothing";
-    // RENAME DAMAGED CORRUPTION_CHECK
-    const DAMAGED: &str = "disks: a metadata log that is corrupt is repaired before the next start";
-    let damaged = Outcome::of(DAMAGED, repairs_corruption(kind));
+pub(super) fn suite(kind: &BrokerKind) -> Vec<Outcome> {
+    const MISSING_FILES_CHECK: &str = "disks: missing metadata deletes nothing";
+    const CORRUPTION_CHECK: &str =
+        "disks: a metadata log that is corrupt is repaired before the next start";
+    let corruption_outcome = Outcome::of(CORRUPTION_CHECK, repairs_corruption(kind));
     let mut broker = match start_with_records(kind, &[]) {
         Ok(broker) => broker,
-        Err(why) => return vec![damaged, Outcome::of::<()>(ALL, Err(why))],
+        Err(reason) => {
+            return vec![
+                corruption_outcome,
+                Outcome::of::<()>(MISSING_FILES_CHECK, Err(reason)),
+            ];
+        }
     };
-    let mut outcomes = vec![damaged];
-    for (killed, how) in [(false, "a stop"), (true, "a kill")] {
-        for loss in &LOSSES {
-            let name = format!("{ALL}: {}, after {how}", loss.name);
-            let shown = check_loss(&mut broker, loss, killed);
-            let failed = shown.is_err();
-            outcomes.push(Outcome::of(name, shown));
+    let mut outcomes = vec![corruption_outcome];
+    for (killed, shutdown) in [(false, "a stop"), (true, "a kill")] {
+        for loss in &CASES {
+            let name = format!("{MISSING_FILES_CHECK}: {}, after {shutdown}", loss.name);
+            let result = check_loss(&mut broker, loss, killed);
+            let failed = result.is_err();
+            outcomes.push(Outcome::of(name, result));
             if failed {
                 // The remaining cases would start from a broken state.
                 return outcomes;
@@ -102,9 +103,9 @@ pub(super) fn suite(kind: &Kind) -> Vec<Outcome> {
     outcomes
 }
 
-fn start_with_records(kind: &Kind, settings: &[&str]) -> Result<Broker, Failure> {
+fn start_with_records(kind: &BrokerKind, settings: &[&str]) -> Result<Broker, Failure> {
     let broker = Broker::start(kind.clone(), settings)?;
-    admin(&broker).create(&NewTopic::spread(TOPIC, 1, 1))?;
+    admin(&broker).create(&NewTopic::auto_assigned(TOPIC, 1, 1))?;
     for _ in 0..RECORDS {
         let code = produce(&broker, TOPIC, &[b'v'; 1000])?;
         if code != 0 {
@@ -114,38 +115,38 @@ fn start_with_records(kind: &Kind, settings: &[&str]) -> Result<Broker, Failure>
     Ok(broker)
 }
 
-fn check_loss(broker: &mut Broker, loss: &Loss, killed: bool) -> Result<(), Failure> {
+fn check_loss(broker: &mut Broker, loss: &MissingFilesCase, killed: bool) -> Result<(), Failure> {
     match killed {
         true => broker.kill(),
         false => broker.stop()?,
     }
     let data = broker.data();
-    let before = segments(&data)?;
+    let before = read_segments(&data)?;
     let aside = data.with_extension("aside");
-    let taken = move_aside(&data, &aside, loss.removes)?;
-    if taken.is_empty() {
+    let removed = move_aside(&data, &aside, loss.removes)?;
+    if removed.is_empty() {
         return Err("no files matched".to_owned());
     }
     if !loss.expected_error.is_empty() {
-        let Err(why) = broker.start_and_wait() else {
+        let Err(reason) = broker.start_and_wait() else {
             return Err("the broker started despite the missing files".to_owned());
         };
         if let Some(missing) = loss
             .expected_error
             .iter()
-            .find(|word| !why.contains(**word))
+            .find(|word| !reason.contains(**word))
         {
-            return Err(format!("\"{missing}\" is not in: {why}"));
+            return Err(format!("\"{missing}\" is not in: {reason}"));
         }
-        if segments(&data)? != before {
+        if read_segments(&data)? != before {
             return Err("the failed start changed segments".to_owned());
         }
-        restore(&data, &aside, &taken)?;
+        restore(&data, &aside, &removed)?;
     }
     broker.start_and_wait()?;
-    let found = read_all(broker, TOPIC)?;
-    if found != RECORDS {
-        return Err(format!("{found} of {RECORDS} records are there"));
+    let actual = read_all(broker, TOPIC)?;
+    if actual != RECORDS {
+        return Err(format!("{actual} of {RECORDS} records are there"));
     }
     // The next case starts from the files that the broker has now.
     drop(fs::remove_dir_all(&aside));
@@ -154,35 +155,34 @@ fn check_loss(broker: &mut Broker, loss: &Loss, killed: bool) -> Result<(), Fail
 
 /// Checks that a standalone broker detects the corruption while running and replaces the log with a
 /// snapshot, because no other voter could help at the next start.
-fn repairs_corruption(kind: &Kind) -> Result<(), Failure> {
+fn repairs_corruption(kind: &BrokerKind) -> Result<(), Failure> {
     let mut broker = start_with_records(kind, &["highwater.scrub.interval.ms=1000"])?;
-    let directory = broker.data().join(METADATA);
-    let damage = || -> std::io::Result<()> {
+    let directory = broker.data().join(METADATA_DIR);
+    let corrupt = || -> std::io::Result<()> {
         let path = directory.join("00000000000000000000.log");
         let file = fs::File::options().read(true).write(true).open(path)?;
         let (mut byte, at) = ([0], file.metadata()?.len() / 2);
         file.read_exact_at(&mut byte, at)?;
         file.write_all_at(&[byte[0] ^ 0x10], at)
     };
-    damage().map_err(|error| format!("{}: {error}", directory.display()))?;
+    corrupt().map_err(|error| format!("{}: {error}", directory.display()))?;
     until(TIMEOUT, "a snapshot is written", || {
         let files = fs::read_dir(&directory).map_err(|error| error.to_string())?;
         let mut names = files.flatten().map(|file| file.file_name());
-        let found = names.any(|name| name.to_string_lossy().ends_with(".checkpoint"));
-        Ok(found.then_some(()))
+        let actual = names.any(|name| name.to_string_lossy().ends_with(".checkpoint"));
+        Ok(actual.then_some(()))
     })?;
     broker.kill();
     broker.start_and_wait()?;
     match read_all(&broker, TOPIC)? {
         RECORDS => Ok(()),
-        found => Err(format!("{found} of {RECORDS} records are there")),
+        actual => Err(format!("{actual} of {RECORDS} records are there")),
     }
 }
 
 /// Returns the contents of the test topic's segments, including those in stray directories.
-// RENAME segments read_segments
-fn segments(data: &Path) -> Result<BTreeMap<String, Vec<u8>>, Failure> {
-    let all = paths(data)?.into_iter();
+fn read_segments(data: &Path) -> Result<BTreeMap<String, Vec<u8>>, Failure> {
+    let all = list_paths(data)?.into_iter();
     let segments = all.filter(|path| path.contains(TOPIC) && path.ends_with(".log"));
     segments
         .map(|path| {
@@ -194,8 +194,7 @@ fn segments(data: &Path) -> Result<BTreeMap<String, Vec<u8>>, Failure> {
 }
 
 /// Lists a directory two levels deep, as relative paths.
-// RENAME paths list_paths
-fn paths(data: &Path) -> Result<Vec<String>, Failure> {
+fn list_paths(data: &Path) -> Result<Vec<String>, Failure> {
     let list = |at: &Path| -> Result<Vec<PathBuf>, Failure> {
         let entries = fs::read_dir(at).map_err(|error| format!("{}: {error}", at.display()))?;
         Ok(entries.flatten().map(|entry| entry.path()).collect())
@@ -207,26 +206,30 @@ fn paths(data: &Path) -> Result<Vec<String>, Failure> {
         }
         all.push(path);
     }
-    let below = all.iter().filter_map(|path| path.strip_prefix(data).ok());
-    Ok(below.map(|path| path.display().to_string()).collect())
+    let relative = all.iter().filter_map(|path| path.strip_prefix(data).ok());
+    Ok(relative.map(|path| path.display().to_string()).collect())
 }
 
 /// Moves the selected files to `aside` and returns their paths.
-fn move_aside(data: &Path, aside: &Path, takes: fn(&str) -> bool) -> Result<Vec<String>, Failure> {
-    let taken: Vec<String> = paths(data)?
+fn move_aside(
+    data: &Path,
+    aside: &Path,
+    is_selected: fn(&str) -> bool,
+) -> Result<Vec<String>, Failure> {
+    let removed: Vec<String> = list_paths(data)?
         .into_iter()
-        .filter(|path| takes(path))
+        .filter(|path| is_selected(path))
         .collect();
-    move_files(data, aside, &taken)?;
-    Ok(taken)
+    move_files(data, aside, &removed)?;
+    Ok(removed)
 }
 
-fn restore(data: &Path, aside: &Path, taken: &[String]) -> Result<(), Failure> {
-    for path in taken {
+fn restore(data: &Path, aside: &Path, removed: &[String]) -> Result<(), Failure> {
+    for path in removed {
         // The failed start may have created a file with this name.
         drop(fs::remove_file(data.join(path)));
     }
-    move_files(aside, data, taken)
+    move_files(aside, data, removed)
 }
 
 fn move_files(from: &Path, to: &Path, paths: &[String]) -> Result<(), Failure> {
@@ -240,12 +243,3 @@ fn move_files(from: &Path, to: &Path, paths: &[String]) -> Result<(), Failure> {
     }
     Ok(())
 }
-// RENAME all damaged corruption_outcome
-// RENAME all damage corrupt
-// RENAME all shown result
-// RENAME all taken removed
-// RENAME all takes is_selected
-// RENAME all found actual
-// RENAME all how shutdown
-// RENAME all below relative
-// RENAME all why reason

@@ -12,21 +12,19 @@ use types::{Offset, Timestamp};
 
 use crate::Failure;
 use crate::clients::wire::Connection;
-use crate::harness::brokers::{Broker, Kind};
+use crate::harness::brokers::{Broker, BrokerKind};
 use crate::harness::cluster::Admin;
 use crate::report::Outcome;
 
 /// Request versions that identify topics by name and have all the fields needed here.
-// RENAME PRODUCE PRODUCE_VERSION
-const PRODUCE: i16 = 9;
-// RENAME FETCH FETCH_VERSION
-const FETCH: i16 = 12;
+const PRODUCE_VERSION: i16 = 9;
+const FETCH_VERSION: i16 = 12;
 /// Maximum size of a fetch response.
 const FETCH_BYTES: i32 = 4 << 20;
 
 /// Runs all disk checks against standalone brokers.
 #[must_use]
-pub fn suite(kind: &Kind) -> Vec<Outcome> {
+pub fn suite(kind: &BrokerKind) -> Vec<Outcome> {
     let mut outcomes = full::suite(kind);
     outcomes.extend(lost::suite(kind));
     outcomes
@@ -57,7 +55,7 @@ fn produce(broker: &Broker, topic: &str, value: &[u8]) -> Result<i16, Failure> {
         topic_data: vec![topic],
         ..ProduceRequest::default()
     };
-    let response = Connection::open(&broker.bootstrap())?.call(PRODUCE, &request)?;
+    let response = Connection::open(&broker.bootstrap())?.call(PRODUCE_VERSION, &request)?;
     let mut topics = response.responses.iter();
     let partition = topics.find_map(|topic| topic.partition_responses.first());
     Ok(partition.ok_or("the response has no partition")?.error_code)
@@ -73,11 +71,11 @@ fn read_all(broker: &Broker, topic: &str) -> Result<i64, Failure> {
         let batches = fetch(&mut connection, topic, next)?;
         let before = next;
         for batch in Batch::split_lenient(batches) {
-            let whole = batch.and_then(|batch| batch.verify_crc().map(|()| batch));
-            let batch = whole.map_err(|error| format!("{topic} at {next}: {error}"))?;
+            let verified = batch.and_then(|batch| batch.verify_crc().map(|()| batch));
+            let batch = verified.map_err(|error| format!("{topic} at {next}: {error}"))?;
             if batch.header().base_offset != next {
-                let found = batch.header().base_offset;
-                return Err(format!("{topic}: expected offset {next}, found {found}"));
+                let actual = batch.header().base_offset;
+                return Err(format!("{topic}: expected offset {next}, found {actual}"));
             }
             next = batch.header().next_offset();
         }
@@ -109,7 +107,7 @@ fn fetch(connection: &mut Connection, topic: &str, from: Offset) -> Result<Bytes
         }],
         ..FetchRequest::default()
     };
-    let response = connection.call(FETCH, &request)?;
+    let response = connection.call(FETCH_VERSION, &request)?;
     let mut topics = response.responses.into_iter();
     let partition = topics.find_map(|topic| topic.partitions.into_iter().next());
     let data = partition.ok_or("the response has no partition")?;
@@ -122,5 +120,3 @@ fn fetch(connection: &mut Connection, topic: &str, from: Offset) -> Result<Bytes
         .map_err(|error| format!("{topic} at {from}: {error}"))?;
     Ok(records.unwrap_or_default())
 }
-// RENAME all whole verified
-// RENAME all found actual

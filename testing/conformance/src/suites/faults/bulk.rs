@@ -6,7 +6,7 @@
 use std::io::{BufWriter, Write};
 use std::time::Duration;
 
-use super::{Case, Context, Group, conclude};
+use super::{Case, Context, Group, summary_or_failure};
 use crate::Failure;
 use crate::clients::stream::Digest;
 use crate::clients::{Worker, require};
@@ -75,7 +75,7 @@ fn run(context: &Context<'_>, mut broker: Broker) -> Result<String, Failure> {
     // Neither consumer shares code with the producer.
     let count = sent.lines.to_string();
     let console_consumer = java
-        .sized("512m", "org.apache.kafka.tools.consumer.ConsoleConsumer")
+        .run_with_heap("512m", "org.apache.kafka.tools.consumer.ConsoleConsumer")
         .args([
             "--bootstrap-server",
             &bootstrap,
@@ -97,7 +97,7 @@ fn run(context: &Context<'_>, mut broker: Broker) -> Result<String, Failure> {
     if !end_offset.trim().ends_with(&format!(" {count}")) {
         problems.push(format!("the log ends at {}", end_offset.trim()));
     }
-    conclude(format!("sent {sent}"), &problems)
+    summary_or_failure(format!("sent {sent}"), &problems)
 }
 
 /// Writes numbered lines of the data set, and kills and restarts the broker halfway.

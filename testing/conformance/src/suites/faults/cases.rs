@@ -118,8 +118,7 @@ const CHAOS_ON_ZOOKEEPER: &[Plan] = &[
 ];
 
 /// The chaos cases that run by default. They take about ten minutes.
-// RENAME QUICK DEFAULT_CHAOS_CASES
-pub(super) const QUICK: [&str; 16] = [
+pub(super) const DEFAULT_CHAOS_CASES: [&str; 16] = [
     "kill-leader-controller",
     "kill-follower",
     "kill-all",
@@ -204,11 +203,11 @@ const PARTIAL_FAILURES: &[Plan] = &[
 #[rustfmt::skip]
 const FAILOVER: &[Failover] = &[
     Failover::new(plan("kill-leader", Other, &[now(Leader, Kill)]), 300, 1000)
-        .times([20, 5], [5, 1]),
+        .with_repetitions([20, 5], [5, 1]),
     Failover::new(plan("kill-leader-controller", Leader, &[now(Leader, Kill)]), 300, 1000)
-        .times([20, 5], [5, 1]),
+        .with_repetitions([20, 5], [5, 1]),
     Failover::new(plan("kill-follower", Other, &[now(Follower, Kill)]), 300, 1000)
-        .times([20, 5], [5, 1]),
+        .with_repetitions([20, 5], [5, 1]),
     Failover::new(plan("pause-leader", Other, &[now(Leader, Pause)]), 3300, 3300)
         .on_zookeeper(6800),
     Failover::new(plan("pause-follower", Other, &[now(Follower, Pause)]), 3300, 3300)
@@ -220,12 +219,12 @@ const FAILOVER: &[Failover] = &[
     Failover::new(plan("isolate-leader-controller", Leader, &[now(Leader, Isolate)]), 4800, 4800)
         .on_zookeeper(6800),
     Failover::new(plan("stop-leader", Other, &[now(Leader, Stop)]), 100, 100)
-        .times([20, 5], [3, 1]).without_errors(),
+        .with_repetitions([20, 5], [3, 1]).without_errors(),
     Failover::new(plan("rolling-restart", Other, &[now(Leader, RollingRestart)]), 100, 100)
-        .times([5, 2], [1, 0]).without_errors(),
+        .with_repetitions([5, 2], [1, 0]).without_errors(),
     Failover::new(plan("zk-kill-ensemble-leader", Other, &[now(Leader, KillZookeeperLeader)]), 100,
         100)
-        .times([5, 1], [1, 1]).without_errors(),
+        .with_repetitions([5, 1], [1, 1]).without_errors(),
 ];
 
 const MANY_PARTITIONS: Failover = Failover::new(
@@ -234,7 +233,7 @@ const MANY_PARTITIONS: Failover = Failover::new(
     1000,
 )
 .on_zookeeper(3000)
-.times([3, 0], [0, 0]);
+.with_repetitions([3, 0], [0, 0]);
 
 /// The faults that every client library must survive.
 #[rustfmt::skip]
@@ -322,7 +321,7 @@ fn failover_cases() -> Vec<Case> {
             let mut case = Case::new(group, row.plan.name, row.plan, check);
             case.store = row
                 .plan
-                .has(|fault| fault == KillZookeeperLeader)
+                .has_fault(|fault| fault == KillZookeeperLeader)
                 .then_some(Zookeeper);
             case
         }));
@@ -361,7 +360,7 @@ mod tests {
         let ids: BTreeSet<String> = cases.iter().map(Case::id).collect();
         assert_eq!(ids.len(), cases.len());
         assert!(CHAOS.len() >= 40);
-        for name in QUICK {
+        for name in DEFAULT_CHAOS_CASES {
             assert!(ids.contains(&format!("chaos/{name}")), "{name}");
         }
         for name in HEALTHY_MAJORITY {
@@ -383,7 +382,7 @@ mod tests {
                 KillAllZookeepers | KillZookeeperLeader => true,
                 _ => false,
             };
-            assert!(!plan.has(lacks_setup), "{}", plan.name);
+            assert!(!plan.has_fault(lacks_setup), "{}", plan.name);
         }
     }
 }

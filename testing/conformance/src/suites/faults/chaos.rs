@@ -17,7 +17,7 @@ use super::plan::Fault::{CorruptLog, FailFlushes, Kill, PartitionFrom};
 use super::plan::Role::{Follower, Leader, Other};
 use super::plan::{Plan, Setup, now, plan};
 use super::throughput::{self, NANOS_PER_SECOND, Throughput, grace_period};
-use super::{Case, Context, Group, conclude};
+use super::{Case, Context, Group, summary_or_failure};
 use crate::clients::load::{self, Load, Producer, TOPIC, Workload, monotonic_nanos};
 use crate::harness::cluster::{Cluster, Layout, Store, until};
 use crate::{Failure, target};
@@ -147,21 +147,21 @@ fn run_with_defect(
     }
     let summary =
         format!("{counts}; {rate} records/s, {throughput}; {bytes} bytes on each replica");
-    conclude(summary, &problems)
+    summary_or_failure(summary, &problems)
 }
 
 fn start(context: &Context<'_>, plan: &Plan) -> Result<Fixture, Failure> {
     let layout = with_short_timeouts(context.fault_tolerant_layout().networked());
-    let mut layout = layout.with("log.retention.check.interval.ms=1000");
+    let mut layout = layout.with_setting("log.retention.check.interval.ms=1000");
     if context.store == Store::Zookeeper {
         // The shortest session that ZooKeeper grants by default.
-        layout = layout.with("zookeeper.session.timeout.ms=4000");
+        layout = layout.with_setting("zookeeper.session.timeout.ms=4000");
     }
     if plan.setup == Setup::SmallSegments {
         // The scrubber must read the whole log while the fault lasts.
         layout = layout
-            .with("highwater.scrub.interval.ms=1000")
-            .with("highwater.scrub.bytes.per.second=104857600");
+            .with_setting("highwater.scrub.interval.ms=1000")
+            .with_setting("highwater.scrub.bytes.per.second=104857600");
     }
     let mut fixture = Fixture::start(context, layout, plan)?;
     fixture.create_topic(TOPIC, load::PARTITIONS, plan)?;
@@ -174,12 +174,11 @@ fn offered_rate(context: &Context<'_>, for_plan: &Plan) -> Result<u64, Failure> 
     const WARM_UP_SECONDS: u64 = 30;
     const MEASURED_SECONDS: u64 = 15;
     /// Maximum rates by product and by whether every record is flushed.
-    // RENAME MAXIMUM MAX_RATES
-    static MAXIMUM: Mutex<BTreeMap<(String, bool), u64>> = Mutex::new(BTreeMap::new());
+    static MAX_RATES: Mutex<BTreeMap<(String, bool), u64>> = Mutex::new(BTreeMap::new());
     if let Some(rate) = context.options.rate {
         return Ok(rate);
     }
-    let mut cache = MAXIMUM.lock().unwrap_or_else(PoisonError::into_inner);
+    let mut cache = MAX_RATES.lock().unwrap_or_else(PoisonError::into_inner);
     let key = (context.kind.name(), for_plan.is_flushed());
     if let Some(maximum) = cache.get(&key) {
         return Ok(maximum / 2);
@@ -257,7 +256,10 @@ fn check_history(entries: &[Entry], problems: &mut Vec<String>) -> String {
             .take(MAX_REPORTED_ANOMALIES)
             .map(ToString::to_string),
     );
-    let (acknowledged, unacknowledged) = (report.acknowledged, throughput::unacknowledged(entries));
+    let (acknowledged, unacknowledged) = (
+        report.acknowledged,
+        throughput::count_unacknowledged(entries),
+    );
     if acknowledged == 0 || unacknowledged > 0 {
         problems.push(format!(
             "{acknowledged} sends were acknowledged and {unacknowledged} were not"
@@ -334,7 +336,7 @@ fn concurrent_clients(context: &Context<'_>) -> Result<String, Failure> {
     load.finish()?;
     load.read_to_end()?;
     let mut problems = Vec::new();
-    conclude(check_history(&load.history()?, &mut problems), &problems)
+    summary_or_failure(check_history(&load.history()?, &mut problems), &problems)
 }
 
 #[cfg(test)]

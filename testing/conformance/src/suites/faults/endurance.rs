@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use super::fixture::{Fixture, RECOVERY_TIMEOUT, compare_replicas, durable_topic, free_bytes};
 use super::plan::{Fault, Role, plan};
 use super::throughput::{Throughput, WARM_UP_SECONDS, grace_period};
-use super::{Case, Context, Group, conclude};
+use super::{Case, Context, Group, summary_or_failure};
 use crate::clients::producer::now_us;
 use crate::clients::require;
 use crate::clients::stream::{Digest, StreamLog, TextProducer};
@@ -96,7 +96,7 @@ fn run(context: &Context<'_>) -> Result<String, Failure> {
         gap_us / 1000,
         log.sent
     );
-    conclude(summary, &problems)
+    summary_or_failure(summary, &problems)
 }
 
 /// Fails early if the run would fill the disk, which takes replicas out of the ISR for good.

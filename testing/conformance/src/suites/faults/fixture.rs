@@ -81,7 +81,7 @@ pub(super) fn with_short_timeouts(mut layout: Layout) -> Layout {
 
 /// Returns a topic with the given replicas for each partition and `min.insync.replicas=2`.
 pub(super) fn durable_topic(name: &str, assignment: &[&[i32]]) -> NewTopic {
-    NewTopic::placed(name, assignment).with("min.insync.replicas", "2")
+    NewTopic::with_assignment(name, assignment).with("min.insync.replicas", "2")
 }
 
 /// Returns all broker IDs, with the active controller at the index of `controller`.
@@ -113,7 +113,7 @@ impl Fixture {
             fixture.prepare_node(id, plan)?;
         }
         if plan.setup == Setup::HostNames {
-            fixture.cluster.use_names()?;
+            fixture.cluster.use_host_names()?;
         }
         fixture.cluster.launch()?;
         Ok(fixture)
@@ -123,7 +123,7 @@ impl Fixture {
         let node = self.cluster.node(id)?;
         let dir = node.dir().display().to_string();
         let mut libraries = Vec::new();
-        if plan.has(is_flush_fault) {
+        if plan.has_fault(is_flush_fault) {
             libraries.push(require(&tools::disk_faults())?.display().to_string());
             node.set_variable("HIGHWATER_DISK_FAULT", &format!("{dir}/{DISK_FAULT_FILE}"));
         }
@@ -134,7 +134,7 @@ impl Fixture {
                     "{SKIPPED}Kafka's directories are already formatted"
                 ));
             }
-            Setup::TwoDisks => node.set(&format!("metadata.log.dir={dir}/metadata"))?,
+            Setup::TwoDisks => node.append_setting(&format!("metadata.log.dir={dir}/metadata"))?,
             Setup::SmallDisks => {
                 self.mounts.push(node.data());
                 mount_small_disk(&node.data())?;
@@ -239,12 +239,16 @@ impl Fixture {
             }
             Fault::FillDisk => fill_disk(&self.cluster.node(id)?.data())?,
             Fault::FailFlushes => {
-                self.control(id, DISK_FAULT_FILE, &format!("fail /{}-", self.topic))?
+                self.write_control_file(id, DISK_FAULT_FILE, &format!("fail /{}-", self.topic))?
             }
-            Fault::SlowFlushes(ms) => self.control(id, DISK_FAULT_FILE, &format!("slow {ms} /"))?,
-            Fault::HangFlushes => self.control(id, DISK_FAULT_FILE, "hang /")?,
+            Fault::SlowFlushes(ms) => {
+                self.write_control_file(id, DISK_FAULT_FILE, &format!("slow {ms} /"))?
+            }
+            Fault::HangFlushes => self.write_control_file(id, DISK_FAULT_FILE, "hang /")?,
             Fault::CorruptLog => self.corrupt_oldest_segments(id)?,
-            Fault::ShiftClock(offset) => self.control(id, CLOCK_FILE, &format!("{offset}\n"))?,
+            Fault::ShiftClock(offset) => {
+                self.write_control_file(id, CLOCK_FILE, &format!("{offset}\n"))?
+            }
             Fault::KillZookeeperLeader | Fault::KillZookeeperFollower => {
                 let zookeeper = self.cluster.zookeeper()?;
                 let leader = zookeeper.leader().ok_or("ZooKeeper has no leader")?;
@@ -273,13 +277,13 @@ impl Fixture {
         match fault {
             Fault::FillDisk => drop(fs::remove_file(self.cluster.node(id)?.data().join(BALLAST))),
             Fault::SilenceNameServer => self.cluster.restore_name_server()?,
-            Fault::ShiftClock(_) => self.control(id, CLOCK_FILE, "+0\n")?,
+            Fault::ShiftClock(_) => self.write_control_file(id, CLOCK_FILE, "+0\n")?,
             Fault::KillZookeeperLeader
             | Fault::KillZookeeperFollower
             | Fault::KillAllZookeepers => {
                 self.cluster.zookeeper()?.start_killed()?;
             }
-            _ if is_flush_fault(fault) => self.control(id, DISK_FAULT_FILE, "")?,
+            _ if is_flush_fault(fault) => self.write_control_file(id, DISK_FAULT_FILE, "")?,
             _ => {}
         }
         let node = self.cluster.node(id)?;
@@ -345,8 +349,7 @@ impl Fixture {
         Ok(())
     }
 
-    // RENAME control write_control_file
-    fn control(&mut self, id: i32, file: &str, command: &str) -> Result<(), Failure> {
+    fn write_control_file(&mut self, id: i32, file: &str, command: &str) -> Result<(), Failure> {
         write_atomically(&self.cluster.node(id)?.dir().join(file), command)
     }
 }

@@ -26,7 +26,7 @@ use std::time::{Duration, Instant};
 
 use crate::Failure;
 use crate::clients::{Clients, SKIPPED, require};
-use crate::harness::brokers::{Kind, highwater, released};
+use crate::harness::brokers::{BrokerKind, highwater, highwater_release};
 use crate::harness::cluster::{Security, Store};
 use crate::harness::goal::Verdict;
 use crate::report::Outcome;
@@ -147,7 +147,7 @@ impl Case {
 /// The inputs of one run of a case.
 #[derive(Clone, Copy)]
 struct Context<'a> {
-    kind: &'a Kind,
+    kind: &'a BrokerKind,
     store: Store,
     clients: &'a Clients,
     options: &'a Options,
@@ -184,8 +184,7 @@ impl From<String> for Summary {
 }
 
 /// Returns `summary` if there are no problems, and otherwise fails with both.
-// RENAME conclude summary_or_failure
-fn conclude(summary: String, problems: &[String]) -> Result<String, Failure> {
+fn summary_or_failure(summary: String, problems: &[String]) -> Result<String, Failure> {
     if problems.is_empty() {
         Ok(summary)
     } else {
@@ -196,7 +195,7 @@ fn conclude(summary: String, problems: &[String]) -> Result<String, Failure> {
 fn select(options: &Options) -> Result<Vec<Case>, Failure> {
     let mut names = options.names.clone();
     if names.is_empty() {
-        names.extend(cases::QUICK.map(|name| format!("chaos/{name}")));
+        names.extend(cases::DEFAULT_CHAOS_CASES.map(|name| format!("chaos/{name}")));
     }
     let mut cases = cases::all();
     let is_unknown = |name: &&String| !cases.iter().any(|case| case.matches(name));
@@ -266,7 +265,7 @@ fn run_case(
     clients: &Clients,
     options: &Options,
 ) -> Result<Row, Failure> {
-    let run = |kind: Kind| {
+    let run = |kind: BrokerKind| {
         let context = Context {
             kind: &kind,
             store,
@@ -279,7 +278,7 @@ fn run_case(
         case.run(context, is_primary && !options.no_sabotage)
     };
     let build = if case.group.is_benchmark {
-        released
+        highwater_release
     } else {
         highwater
     };
@@ -289,12 +288,15 @@ fn run_case(
     };
     let ours = (!options.only_kafka).then(build).transpose()?;
     let uses_kafka = options.with_kafka || options.only_kafka;
-    let kafka = uses_kafka.then(find_kafka).transpose()?.map(Kind::Kafka);
+    let kafka = uses_kafka
+        .then(find_kafka)
+        .transpose()?
+        .map(BrokerKind::Kafka);
     Ok(Row::new(case.group, ours.map(run), kafka.map(run)))
 }
 
 /// Runs the two cases that are part of the smoke test. They need only kcat, Go and ZooKeeper.
-pub(super) fn smoke(kind: &Kind) -> Vec<Outcome> {
+pub(super) fn smoke(kind: &BrokerKind) -> Vec<Outcome> {
     let unused = || Missing("not used by the smoke test".to_owned());
     let clients = Clients {
         kcat: tools::kcat(),
@@ -333,7 +335,7 @@ mod tests {
     #[test]
     fn case_fails_if_check_does_not_detect_sabotage() {
         let context = Context {
-            kind: &Kind::Highwater("unused".into()),
+            kind: &BrokerKind::Highwater("unused".into()),
             store: Store::Quorum,
             clients: &Clients {
                 kcat: Err(Missing(String::new())),

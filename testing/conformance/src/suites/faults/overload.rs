@@ -41,22 +41,21 @@ const ISR_SHRINKS: &str = "kafka_server_replicamanager_isrshrinks_total";
 
 /// Counts of the events that only a failure should cause.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-// RENAME Events FailureCounts
-struct Events {
+struct FailureCounts {
     controller_elections: u64,
     leader_elections: u64,
     isr_shrinks: u64,
 }
 
-impl Events {
+impl FailureCounts {
     /// Reads the counts from the metrics of all nodes. Every node counts every election, but only
     /// the leader counts an ISR shrink.
     fn parse(pages: &[String]) -> Result<Self, Failure> {
         let values = |name: &str| -> Result<Vec<u64>, Failure> {
             let value = |line: &str| line.strip_prefix(name)?.trim().parse().ok();
-            let found = pages.iter().map(|page| page.lines().find_map(value));
-            let found: Option<Vec<u64>> = found.collect();
-            found.ok_or_else(|| format!("a node does not report {name}"))
+            let per_node = pages.iter().map(|page| page.lines().find_map(value));
+            let per_node: Option<Vec<u64>> = per_node.collect();
+            per_node.ok_or_else(|| format!("a node does not report {name}"))
         };
         Ok(Self {
             controller_elections: values(CONTROLLER_EPOCH)?.into_iter().fold(0, u64::max),
@@ -92,7 +91,7 @@ pub(super) fn case() -> Case {
 
 fn run(context: &Context<'_>) -> Result<String, Failure> {
     let (cluster, listeners) = start_cluster(context)?;
-    let before = Events::scrape(&listeners)?;
+    let before = FailureCounts::scrape(&listeners)?;
     let producers =
         TOPICS.map(|(name, ..)| TextProducer::start(&cluster, context.clients, 0, name));
     let producers: Vec<TextProducer> = producers.into_iter().collect::<Result<_, _>>()?;
@@ -110,7 +109,7 @@ fn run(context: &Context<'_>) -> Result<String, Failure> {
             .map(|sample| sample.acknowledged)
             .sum::<u64>();
     }
-    let events = Events::scrape(&listeners)?.since(before);
+    let events = FailureCounts::scrape(&listeners)?.since(before);
     let summary = format!(
         "{} controller elections, {} leader elections, {} ISR shrinks; {} MiB produced, \
          {written_mib} MiB of other disk writes",
@@ -119,7 +118,7 @@ fn run(context: &Context<'_>) -> Result<String, Failure> {
         events.isr_shrinks,
         produced_bytes >> 20,
     );
-    if events == Events::default() {
+    if events == FailureCounts::default() {
         Ok(summary)
     } else {
         Err(summary)
@@ -130,22 +129,22 @@ fn run(context: &Context<'_>) -> Result<String, Failure> {
 fn start_cluster(context: &Context<'_>) -> Result<(Cluster, Vec<SocketAddr>), Failure> {
     // Retention bounds the disk space, and adds segment rolls and deletions to the load.
     let layout = Layout::combined(3)
-        .with("min.insync.replicas=2")
-        .with("log.segment.bytes=67108864")
-        .with("log.retention.bytes=268435456")
-        .with("log.retention.check.interval.ms=1000")
-        .with("log.segment.delete.delay.ms=1000");
+        .with_setting("min.insync.replicas=2")
+        .with_setting("log.segment.bytes=67108864")
+        .with_setting("log.retention.bytes=268435456")
+        .with_setting("log.retention.check.interval.ms=1000")
+        .with_setting("log.segment.delete.delay.ms=1000");
     let mut cluster = context.prepare_cluster(layout)?;
     let mut listeners = Vec::new();
     for id in cluster.brokers() {
         let listener = free_address()?;
         let setting = format!("highwater.metrics.listener={listener}");
-        cluster.node(id)?.set(&setting)?;
+        cluster.node(id)?.append_setting(&setting)?;
         listeners.push(listener);
     }
     cluster.launch()?;
     for (name, replicas, is_flushed) in TOPICS {
-        let mut topic = NewTopic::placed(name, &[&replicas]);
+        let mut topic = NewTopic::with_assignment(name, &[&replicas]);
         if is_flushed {
             topic = topic.with("flush.messages", "1");
         }
@@ -186,13 +185,15 @@ mod tests {
     #[test]
     fn elections_are_counted_once_and_missing_metric_fails() {
         let page = format!("{CONTROLLER_EPOCH} 2\n{LEADER_ELECTIONS} 3\n{ISR_SHRINKS} 4\n");
-        let expected = Events {
+        let expected = FailureCounts {
             controller_elections: 2,
             leader_elections: 3,
             isr_shrinks: 8,
         };
-        assert_eq!(Events::parse(&[page.clone(), page.clone()]), Ok(expected));
-        assert!(Events::parse(&[page, String::new()]).is_err());
+        assert_eq!(
+            FailureCounts::parse(&[page.clone(), page.clone()]),
+            Ok(expected)
+        );
+        assert!(FailureCounts::parse(&[page, String::new()]).is_err());
     }
 }
-// RENAME all found per_node

@@ -131,8 +131,7 @@ impl Plan {
         }
     }
 
-    // RENAME has has_fault
-    pub(super) fn has(&self, predicate: impl Fn(Fault) -> bool) -> bool {
+    pub(super) fn has_fault(&self, predicate: impl Fn(Fault) -> bool) -> bool {
         self.steps.iter().any(|step| predicate(step.fault))
     }
 

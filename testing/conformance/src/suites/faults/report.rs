@@ -12,19 +12,18 @@ use crate::harness::goal::Verdict;
 use crate::{Failure, target, today, write_report};
 
 /// The result of a case on one product, or `None` if it did not run there.
-// RENAME Cell ProductResult
-type Cell = Option<Result<Summary, Failure>>;
+type ProductResult = Option<Result<Summary, Failure>>;
 
 /// The results of one case on one store.
 pub(super) struct Row {
     pub(super) verdict: Verdict,
-    highwater: Cell,
-    kafka: Cell,
+    highwater: ProductResult,
+    kafka: ProductResult,
 }
 
 impl Row {
     /// Derives the verdict from Highwater's result, or from Kafka's if only Kafka ran.
-    pub(super) fn new(group: Group, highwater: Cell, kafka: Cell) -> Self {
+    pub(super) fn new(group: Group, highwater: ProductResult, kafka: ProductResult) -> Self {
         // Gaps are compared as they are printed, in tenths of a second.
         let tenths = |gap: Duration| (gap.as_millis() + 50) / 100;
         let verdict = match (highwater.as_ref().or(kafka.as_ref()), &kafka) {

@@ -25,8 +25,7 @@ pub(super) fn grace_period(from: u64, to: u64) -> RangeInclusive<u64> {
     from.saturating_sub(1)..=to + GRACE_SECONDS
 }
 
-// RENAME percent acknowledged_percent
-fn percent(sample: &Sample) -> u64 {
+fn acknowledged_percent(sample: &Sample) -> u64 {
     sample.acknowledged * 100 / sample.offered.max(1)
 }
 
@@ -39,11 +38,12 @@ impl Throughput {
         samples: impl Iterator<Item = Sample>,
         grace: &[RangeInclusive<u64>],
     ) -> Self {
-        let counts = |sample: &Sample| !grace.iter().any(|period| period.contains(&sample.second));
+        let is_measured =
+            |sample: &Sample| !grace.iter().any(|period| period.contains(&sample.second));
         Self(
             samples
-                .filter(counts)
-                .map(|sample| (sample.second, percent(&sample)))
+                .filter(is_measured)
+                .map(|sample| (sample.second, acknowledged_percent(&sample)))
                 .collect(),
         )
     }
@@ -124,7 +124,11 @@ impl fmt::Display for Throughput {
 fn first_warm_second(samples: &BTreeMap<u64, Sample>) -> Option<u64> {
     let first = samples.values().find(|sample| sample.acknowledged > 0)?;
     let mut later = samples.range(first.second + WARM_UP_SECONDS as u64..);
-    Some(*later.find(|(_, sample)| percent(sample) >= MIN_PERCENT)?.0)
+    Some(
+        *later
+            .find(|(_, sample)| acknowledged_percent(sample) >= MIN_PERCENT)?
+            .0,
+    )
 }
 
 fn is_send(entry: &Entry) -> bool {
@@ -136,8 +140,7 @@ fn acknowledgements(entries: &[Entry]) -> impl Iterator<Item = &Entry> {
 }
 
 /// Counts the sends that failed or have an unknown outcome.
-// RENAME unacknowledged count_unacknowledged
-pub(super) fn unacknowledged(entries: &[Entry]) -> usize {
+pub(super) fn count_unacknowledged(entries: &[Entry]) -> usize {
     entries.iter().filter(|entry| is_send(entry)).count() - acknowledgements(entries).count()
 }
 
@@ -178,11 +181,11 @@ mod tests {
         let mut entries = Vec::new();
         for op in 1000..4000 {
             let (second, index) = (op / 100, op % 100);
-            let entry = |delay, what| Entry {
+            let entry = |delay, event| Entry {
                 at: second * NANOS_PER_SECOND + index * 1000 + delay,
                 client: "c".into(),
                 op,
-                event: what,
+                event,
             };
             let send = Operation::Send {
                 topic: "t".into(),
@@ -207,7 +210,7 @@ mod tests {
     #[test]
     fn throughput_may_drop_only_in_grace_periods() {
         let entries = history(|second| if second == 20 { 50 } else { 100 });
-        assert_eq!(unacknowledged(&entries), 50);
+        assert_eq!(count_unacknowledged(&entries), 50);
         let all = Throughput::from_history(&entries, &[]);
         assert_eq!(all.to_string(), "1 of 27 seconds slow, worst 50 %");
         let with_fault = |from, to| Throughput::from_history(&entries, &[grace_period(from, to)]);
@@ -233,5 +236,3 @@ mod tests {
         assert_eq!(rate(&history(|_| 50), 2) / 10, 5);
     }
 }
-// RENAME all what event
-// RENAME all counts is_measured

@@ -38,9 +38,9 @@ pub(super) fn case() -> Case {
 
 fn run(context: &Context<'_>) -> Result<String, Failure> {
     let layout = Layout::combined(3)
-        .with("broker.session.timeout.ms=3000")
-        .with("broker.heartbeat.interval.ms=500")
-        .with("group.initial.rebalance.delay.ms=0");
+        .with_setting("broker.session.timeout.ms=3000")
+        .with_setting("broker.heartbeat.interval.ms=500")
+        .with_setting("group.initial.rebalance.delay.ms=0");
     let mut cluster = context.start_cluster(layout)?;
     for topic in [ORDERS, ACCOUNTS] {
         cluster.admin().create(&durable_topic(topic, &ASSIGNMENT))?;

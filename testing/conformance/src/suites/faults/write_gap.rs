@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use super::fixture::{Fixture, assign_roles, durable_topic};
 use super::plan::{Fault, Plan, Role};
-use super::{Context, Group, Summary, conclude};
+use super::{Context, Group, Summary, summary_or_failure};
 use crate::Failure;
 use crate::clients::producer::{PacedProducer, ProducerLog, now_us};
 use crate::clients::{Clients, SKIPPED, require};
@@ -104,8 +104,11 @@ impl Failover {
         self
     }
 
-    // RENAME times with_repetitions
-    pub(super) const fn times(mut self, highwater: [usize; 2], kafka: [usize; 2]) -> Self {
+    pub(super) const fn with_repetitions(
+        mut self,
+        highwater: [usize; 2],
+        kafka: [usize; 2],
+    ) -> Self {
         (self.highwater_times, self.kafka_times) = (highwater, kafka);
         self
     }
@@ -124,8 +127,12 @@ impl Failover {
         requested.unwrap_or(default[tuning as usize])
     }
 
-    // RENAME judge check_limits
-    fn judge(&self, context: &Context<'_>, tuning: Tuning, gaps: &Gaps) -> Result<String, Failure> {
+    fn check_limits(
+        &self,
+        context: &Context<'_>,
+        tuning: Tuning,
+        gaps: &Gaps,
+    ) -> Result<String, Failure> {
         let Some((median, worst)) = gaps.median_and_worst_ms() else {
             return Ok("not measured".to_owned());
         };
@@ -203,10 +210,10 @@ pub(super) fn failover(
     let (plan, repetitions) = (&row.plan, row.repetitions(context, tuning));
     let mut gaps = Gaps::default();
     if repetitions == 0 {
-        return row.judge(context, tuning, &gaps);
+        return row.check_limits(context, tuning, &gaps);
     }
     let mut layout = context.fault_tolerant_layout();
-    layout.networked = plan.has(|fault| fault == Fault::Isolate);
+    layout.networked = plan.has_fault(|fault| fault == Fault::Isolate);
     let mut fixture = Fixture::start(context, layout, plan)?;
     for repetition in 0..repetitions {
         fixture.create_topic(&format!("t{repetition}"), 1, plan)?;
@@ -223,7 +230,7 @@ pub(super) fn failover(
         fixture.repair_plan(plan)?;
         fixture.wait_for_voters()?;
     }
-    row.judge(context, tuning, &gaps)
+    row.check_limits(context, tuning, &gaps)
 }
 
 /// Measures the time until 10,000 partitions have a new leader, on a new cluster each time.
@@ -264,7 +271,7 @@ pub(super) fn many_partitions(context: &Context<'_>, row: &Failover) -> Result<S
             .success()?;
         gaps.durations.push(start.elapsed());
     }
-    row.judge(context, Tuning::Tuned, &gaps)
+    row.check_limits(context, Tuning::Tuned, &gaps)
 }
 
 /// The effect of a partial failure on a producer.
@@ -311,7 +318,7 @@ pub(super) fn partial_failure(context: &Context<'_>, plan: &Plan) -> Result<Summ
     let outage = Outage {
         gap: log.longest_gap(start_us)?,
         resumed_during_fault: resumed.is_ok(),
-        lost_records: log.missing(&consumed).len(),
+        lost_records: log.missing_records(&consumed).len(),
     };
     let mut text = if outage.resumed_during_fault {
         format!("{:.1} s", outage.gap.as_secs_f64())
@@ -387,7 +394,7 @@ pub(super) fn client_library(
         producer.wait_for_acks(200)?;
         let start_us = now_us();
         fixture.inject_plan(plan, || {})?;
-        if plan.has(|fault| fault == Fault::Kill) {
+        if plan.has_fault(|fault| fault == Fault::Kill) {
             wait_for_acks(&mut producer, 400)?;
             fixture.repair_plan(plan)?;
             fixture.wait_until_in_sync()?;
@@ -410,7 +417,7 @@ fn check_delivery(
     fault_start_us: u64,
 ) -> Result<String, Failure> {
     let mut problems = Vec::from_iter(log.check_no_errors().err());
-    let unread = log.missing(&log.reads).len();
+    let unread = log.missing_records(&log.reads).len();
     if unread > 0 {
         problems.push(format!(
             "the client did not read {unread} acknowledged records"
@@ -421,7 +428,7 @@ fn check_delivery(
             .err(),
     );
     let gap_ms = log.longest_gap(fault_start_us)?.as_millis();
-    conclude(
+    summary_or_failure(
         format!("{} acknowledged, longest gap {gap_ms} ms", log.acks.len()),
         &problems,
     )

@@ -7,14 +7,13 @@ use crate::harness::cluster::until;
 use crate::{Failure, root};
 
 use super::system::System;
-use super::{COUNT_COMMAND, PRODUCE_COMMAND, Packages, START_TIMEOUT, expect};
+use super::{COUNT_COMMAND, PRODUCE_COMMAND, Packages, START_TIMEOUT, expect_output};
 
-// RENAME CLUSTER CLUSTER_ID
-const CLUSTER: &str = "4L6g3nShT-eMCtK--X86sw";
+const CLUSTER_ID: &str = "4L6g3nShT-eMCtK--X86sw";
 
 /// Typical environment variables for Kafka's image, including some that apply only to Java.
 const VARIABLES: [(&str, &str); 11] = [
-    ("CLUSTER_ID", CLUSTER),
+    ("CLUSTER_ID", CLUSTER_ID),
     ("KAFKA_NODE_ID", "5"),
     ("KAFKA_PROCESS_ROLES", "broker,controller"),
     ("KAFKA_CONTROLLER_QUORUM_VOTERS", "5@broker:29093"),
@@ -41,7 +40,7 @@ pub(super) fn default_settings(packages: &Packages) -> Result<(), Failure> {
     let image = Image::build(&packages.dir, "container")?;
     image.start(&[])?;
     image.system.shell(PRODUCE_COMMAND)?;
-    expect(&image.system, COUNT_COMMAND, "1000")?;
+    expect_output(&image.system, COUNT_COMMAND, "1000")?;
     image.system.shell("ls -d /var/lib/highwater/orders-*")?;
     image.stop()
 }
@@ -52,7 +51,7 @@ pub(super) fn kafka_image_settings(packages: &Packages) -> Result<(), Failure> {
     image.system.shell("echo 127.0.0.1 broker >> /etc/hosts")?;
     image.start(&VARIABLES)?;
     let described = image.system.shell("highwater -o json cluster describe")?;
-    for expected in [CLUSTER, "localhost:9092"] {
+    for expected in [CLUSTER_ID, "localhost:9092"] {
         if !described.contains(expected) {
             return Err(format!("the cluster has no {expected}: {described}"));
         }
@@ -91,11 +90,11 @@ impl Image {
             "" | "#" | "EXPOSE" | "VOLUME" => {}
             "FROM" if rest.contains("/debian:") => {}
             "COPY" => {
-                let (files, folder) = rest.rsplit_once(' ').ok_or("COPY needs a destination")?;
-                self.system.shell(&format!("mkdir -p {folder}"))?;
+                let (files, dir) = rest.rsplit_once(' ').ok_or("COPY needs a destination")?;
+                self.system.shell(&format!("mkdir -p {dir}"))?;
                 for pattern in files.split(' ') {
-                    let from = self.system.upload(&only_match(context, pattern)?)?;
-                    self.system.shell(&format!("mv {from} {folder}"))?;
+                    let from = self.system.upload(&resolve_pattern(context, pattern)?)?;
+                    self.system.shell(&format!("mv {from} {dir}"))?;
                 }
             }
             "RUN" => drop(self.system.shell(rest)?),
@@ -122,9 +121,9 @@ impl Image {
         let served = until(START_TIMEOUT, "the image serves clients", || {
             self.system.shell("highwater topic list").map(Some)
         });
-        served.map(drop).map_err(|why| {
+        served.map(drop).map_err(|reason| {
             let log = self.system.shell("journalctl --unit image");
-            format!("{why}: {}", log.unwrap_or_default())
+            format!("{reason}: {}", log.unwrap_or_default())
         })
     }
 
@@ -139,24 +138,20 @@ impl Image {
 }
 
 /// Resolves a pattern such as `highwater-*/highwater`, which must match exactly one directory.
-// RENAME only_match resolve_pattern
-fn only_match(context: &Path, pattern: &str) -> Result<PathBuf, Failure> {
-    let (folder, name) = pattern
+fn resolve_pattern(context: &Path, pattern: &str) -> Result<PathBuf, Failure> {
+    let (dir, name) = pattern
         .split_once('/')
         .ok_or("a pattern without a directory")?;
-    let start = folder.trim_end_matches('*');
+    let start = dir.trim_end_matches('*');
     let listed = std::fs::read_dir(context).map_err(|error| error.to_string())?;
-    let mut found = listed.flatten().filter(|entry| {
+    let mut matches = listed.flatten().filter(|entry| {
         entry.file_name().to_string_lossy().starts_with(start) && entry.path().is_dir()
     });
-    match (found.next(), found.next()) {
+    match (matches.next(), matches.next()) {
         (Some(only), None) => Ok(only.path().join(name)),
         _ => Err(format!(
-            "expected exactly one directory in {} to match {folder}",
+            "expected exactly one directory in {} to match {dir}",
             context.display()
         )),
     }
 }
-// RENAME all found matches
-// RENAME all why reason
-// RENAME all folder dir

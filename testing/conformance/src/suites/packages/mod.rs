@@ -13,8 +13,7 @@ use crate::harness::process::{Output, Run};
 
 use system::System;
 
-// RENAME SETTINGS CONFIG_PATH
-const SETTINGS: &str = "/etc/highwater/server.properties";
+const CONFIG_PATH: &str = "/etc/highwater/server.properties";
 /// Timeout for nodes that start together to serve clients.
 const START_TIMEOUT: Duration = Duration::from_secs(60);
 const PRODUCE_COMMAND: &str = "seq 1000 | highwater produce orders";
@@ -54,8 +53,7 @@ fn install(system: &System, package: &Path) -> Result<(), Failure> {
 }
 
 /// Fails unless `command` prints `expected`.
-// RENAME expect expect_output
-fn expect(system: &System, command: &str, expected: &str) -> Result<(), Failure> {
+fn expect_output(system: &System, command: &str, expected: &str) -> Result<(), Failure> {
     let printed = system.shell(command)?;
     match printed == expected {
         true => Ok(()),
@@ -66,18 +64,18 @@ fn expect(system: &System, command: &str, expected: &str) -> Result<(), Failure>
 fn one_node(packages: &Packages) -> Result<(), Failure> {
     let system = System::boot("host1", None)?;
     install(&system, &packages.debian)?;
-    expect(&system, "dpkg --verify highwater", "")?;
+    expect_output(&system, "dpkg --verify highwater", "")?;
     // The service must not start on installation, so that users can set the node ID first.
-    expect(&system, "systemctl is-active highwater || true", "inactive")?;
+    expect_output(&system, "systemctl is-active highwater || true", "inactive")?;
     system.shell("systemctl start highwater")?;
     system.shell("highwater --request-timeout 5 topic create orders")?;
     system.shell(PRODUCE_COMMAND)?;
-    expect(&system, COUNT_COMMAND, "1000")?;
+    expect_output(&system, COUNT_COMMAND, "1000")?;
     let process = "/proc/$(systemctl show --property MainPID --value highwater)";
-    expect(&system, &format!("stat --format %U {process}"), "highwater")?;
+    expect_output(&system, &format!("stat --format %U {process}"), "highwater")?;
     let limit = system.shell(&format!("grep 'open files' {process}/limits"))?;
-    let most = system.shell("ulimit -Hn")?;
-    if !["100000", &most].contains(&limit.split_whitespace().nth(3).unwrap_or_default()) {
+    let hard_limit = system.shell("ulimit -Hn")?;
+    if !["100000", &hard_limit].contains(&limit.split_whitespace().nth(3).unwrap_or_default()) {
         return Err(format!("the limit of LimitNOFILE=100000 is {limit}"));
     }
     // A private mount namespace would make every process crash look like a machine crash.
@@ -85,7 +83,7 @@ fn one_node(packages: &Packages) -> Result<(), Failure> {
     system.shell(&same)?;
     system.shell("systemctl stop highwater")?;
     let result = "systemctl show --property Result --value highwater";
-    expect(&system, result, "success")?;
+    expect_output(&system, result, "success")?;
     system.shell("test -e /var/lib/highwater/.kafka_cleanshutdown")?;
     let log = system.shell("journalctl --unit highwater --priority info --output cat")?;
     match log.contains("stopped") {
@@ -98,8 +96,8 @@ fn one_node(packages: &Packages) -> Result<(), Failure> {
 
 fn upgrade(packages: &Packages) -> Result<(), Failure> {
     let system = System::boot("host1", None)?;
-    install(&system, &previous(&packages.debian)?)?;
-    system.shell(&format!("echo num.partitions=3 >> {SETTINGS}"))?;
+    install(&system, &build_previous_version(&packages.debian)?)?;
+    system.shell(&format!("echo num.partitions=3 >> {CONFIG_PATH}"))?;
     system.shell("systemctl enable --now highwater")?;
     system.shell(PRODUCE_COMMAND)?;
     let process = "systemctl show --property MainPID --value highwater";
@@ -108,30 +106,31 @@ fn upgrade(packages: &Packages) -> Result<(), Failure> {
     if system.shell(process)? == before {
         return Err("the node still runs the previous version".to_owned());
     }
-    expect(&system, COUNT_COMMAND, "1000")?;
-    expect(
+    expect_output(&system, COUNT_COMMAND, "1000")?;
+    expect_output(
         &system,
-        &format!("tail -n 1 {SETTINGS}"),
+        &format!("tail -n 1 {CONFIG_PATH}"),
         "num.partitions=3",
     )?;
     let result = "systemctl show --property Result --value highwater";
-    expect(&system, result, "success")?;
+    expect_output(&system, result, "success")?;
 
     system.shell("dpkg --remove highwater")?;
-    expect(&system, "pidof highwater || true", "")?;
-    system.shell(&format!("test -e {SETTINGS}"))?;
-    let said = system.shell("dpkg --purge highwater")?;
-    system.shell(&format!("test ! -e {SETTINGS}"))?;
+    expect_output(&system, "pidof highwater || true", "")?;
+    system.shell(&format!("test -e {CONFIG_PATH}"))?;
+    let output = system.shell("dpkg --purge highwater")?;
+    system.shell(&format!("test ! -e {CONFIG_PATH}"))?;
     system.shell("ls -d /var/lib/highwater/orders-*")?;
-    match said.contains("/var/lib/highwater") {
+    match output.contains("/var/lib/highwater") {
         true => Ok(()),
-        false => Err(format!("purge does not say where the records are: {said}")),
+        false => Err(format!(
+            "purge does not say where the records are: {output}"
+        )),
     }
 }
 
 /// Repacks the package with a lower version number and a different default configuration.
-// RENAME previous build_previous_version
-fn previous(package: &Path) -> Result<PathBuf, Failure> {
+fn build_previous_version(package: &Path) -> Result<PathBuf, Failure> {
     let tree = package.with_extension("previous");
     let previous = package.with_extension("previous.deb");
     let run = |run: Run| run.output().and_then(Output::success).map(drop);
@@ -147,7 +146,7 @@ fn previous(package: &Path) -> Result<PathBuf, Failure> {
     change("DEBIAN/control", &|text| {
         text.replace("\nVersion: ", "\nVersion: 0~")
     })?;
-    change(SETTINGS.trim_start_matches('/'), &|text| {
+    change(CONFIG_PATH.trim_start_matches('/'), &|text| {
         text.replace("# Three nodes", "# More nodes")
     })?;
     run(Run::new("dpkg-deb")
@@ -162,16 +161,16 @@ fn three_nodes(packages: &Packages) -> Result<(), Failure> {
     let network = Network::create(3)?;
     let names = ["host1", "host2", "host3"];
     let mut systems = Vec::new();
-    for (place, name) in names.iter().enumerate() {
-        let system = System::boot(name, Some(&network.namespace(place)))?;
-        for (place, name) in names.iter().enumerate() {
-            let address = network.address(place);
+    for (index, name) in names.iter().enumerate() {
+        let system = System::boot(name, Some(&network.namespace(index)))?;
+        for (index, name) in names.iter().enumerate() {
+            let address = network.address(index);
             system.shell(&format!("echo {address} {name} >> /etc/hosts"))?;
         }
         install(&system, &packages.debian)?;
-        let id = place + 1;
+        let id = index + 1;
         system.shell(&format!(
-            "sed -i -e 's/^node.id=.*/node.id={id}/' -e 's/^#\\([a-z.]*=\\)/\\1/' {SETTINGS}"
+            "sed -i -e 's/^node.id=.*/node.id={id}/' -e 's/^#\\([a-z.]*=\\)/\\1/' {CONFIG_PATH}"
         ))?;
         system.shell("systemctl enable --now --no-block highwater")?;
         systems.push(system);
@@ -189,7 +188,7 @@ fn three_nodes(packages: &Packages) -> Result<(), Failure> {
     one.shell("seq 1000 | highwater -b host1:9092 produce orders")?;
     three.shell("highwater -b host2:9092 cluster health")?;
     let count = COUNT_COMMAND.replace("highwater", "highwater -b host3:9092");
-    expect(three, &count, "1000")?;
+    expect_output(three, &count, "1000")?;
     let describe = "highwater -b host3:9092 -o json topic describe orders";
     let topic = three.shell(describe)?;
     let topic: serde_json::Value = serde_json::from_str(&topic).map_err(|_| topic.clone())?;
@@ -201,6 +200,3 @@ fn three_nodes(packages: &Packages) -> Result<(), Failure> {
         false => Err(format!("not every partition has three replicas: {topic}")),
     }
 }
-// RENAME all said output
-// RENAME all place index
-// RENAME all most hard_limit

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use crate::harness::cluster::until;
-use crate::harness::process::{BackgroundProcess, Output, Run, signal};
+use crate::harness::process::{BackgroundProcess, Output, Run, send_signal};
 use crate::tools::debian;
 use crate::{Failure, target};
 
@@ -18,8 +18,7 @@ const UPLOAD_DIR: &str = "/var/tmp/uploads";
 
 /// Sets up the mounts in new namespaces and executes systemd. The arguments are the base root file
 /// system, a directory for the overlay, and the host name.
-// RENAME BOOT BOOT_SCRIPT
-const BOOT: &str = r#"set -e
+const BOOT_SCRIPT: &str = r#"set -e
 base=$1 changes=$2
 mount --make-rprivate /
 mount -t overlay -o "lowerdir=$base,upperdir=$changes/upper,workdir=$changes/work" overlay "$changes/root"
@@ -45,8 +44,8 @@ exec env -i container=highwater PATH=/usr/sbin:/usr/bin chroot . /usr/lib/system
 "#;
 
 /// The boot target. It starts the journal, but nothing that touches hardware or kernel settings.
-// RENAME TARGET BOOT_TARGET_UNIT
-const TARGET: &str = "[Unit]\nWants=systemd-journald.service\nAfter=systemd-journald.service\n";
+const BOOT_TARGET_UNIT: &str =
+    "[Unit]\nWants=systemd-journald.service\nAfter=systemd-journald.service\n";
 
 /// A running guest system. Dropping it stops the system and deletes its files.
 #[derive(Debug)]
@@ -63,31 +62,31 @@ impl System {
     pub(super) fn boot(name: &str, network: Option<&str>) -> Result<Self, Failure> {
         let base = debian().map_err(|missing| missing.to_string())?;
         let unique = format!("{}-{name}", std::process::id());
-        let folder = target().join("systems").join(unique);
+        let dir = target().join("systems").join(unique);
         for part in ["upper/etc/systemd/system", "work", "root"] {
-            let made = std::fs::create_dir_all(folder.join(part));
-            made.map_err(|error| error.to_string())?;
+            let result = std::fs::create_dir_all(dir.join(part));
+            result.map_err(|error| error.to_string())?;
         }
-        let unit = folder.join("upper/etc/systemd/system/highwater-test.target");
-        std::fs::write(unit, TARGET).map_err(|error| error.to_string())?;
+        let unit = dir.join("upper/etc/systemd/system/highwater-test.target");
+        std::fs::write(unit, BOOT_TARGET_UNIT).map_err(|error| error.to_string())?;
         let separate = ["--mount", "--pid", "--fork", "--cgroup", "--ipc", "--uts"];
         let mut run = Run::new("unshare").args(separate);
         if network.is_none() {
             run = run.args(["--net"]);
         }
-        run = run.args(["sh", "-c", BOOT, "sh"]);
-        run = run.args([&base, &folder]).args([name]);
+        run = run.args(["sh", "-c", BOOT_SCRIPT, "sh"]);
+        run = run.args([&base, &dir]).args([name]);
         if let Some(network) = network {
             run = run.wrapped_in(&["ip", "netns", "exec", network]);
         }
-        let namespaces = run.start(&folder.join("log"))?;
-        let first = until(BOOT_TIMEOUT, "the init process starts", || {
-            Ok(child(namespaces.id()))
+        let namespaces = run.start(&dir.join("log"))?;
+        let init_pid = until(BOOT_TIMEOUT, "the init process starts", || {
+            Ok(child_pid(namespaces.id()))
         });
         let mut system = Self {
             name: name.to_owned(),
-            dir: folder,
-            init_pid: first.unwrap_or_default(),
+            dir,
+            init_pid: init_pid.unwrap_or_default(),
             namespaces,
         };
         let ready = until(BOOT_TIMEOUT, "systemd accepts commands", || {
@@ -99,19 +98,19 @@ impl System {
         });
         match ready {
             Ok(()) => Ok(system),
-            Err(why) => {
+            Err(reason) => {
                 let log = system.namespaces.log_text();
                 system.shut_down();
-                Err(format!("{why}: {log}"))
+                Err(format!("{reason}: {log}"))
             }
         }
     }
 
     /// Returns a command that runs as root in the guest.
     pub(super) fn run(&self, command: &[&str]) -> Run {
-        let first = self.init_pid.to_string();
+        let init_pid = self.init_pid.to_string();
         Run::new("nsenter")
-            .args(["--target", &first, "--all", "--root", "--wd", "--"])
+            .args(["--target", &init_pid, "--all", "--root", "--wd", "--"])
             .args(["env", "-i", "PATH=/usr/sbin:/usr/bin", "LANG=C.UTF-8"])
             .args(["DEBIAN_FRONTEND=noninteractive"])
             .args(command)
@@ -123,7 +122,7 @@ impl System {
         let output = self.run(&["sh", "-c", command]).output()?.success();
         match output {
             Ok(output) => Ok(output.text().trim().to_owned()),
-            Err(why) => Err(format!("{}: {command}: {why}", self.name)),
+            Err(reason) => Err(format!("{}: {command}: {reason}", self.name)),
         }
     }
 
@@ -146,7 +145,7 @@ impl System {
     fn shut_down(&mut self) {
         // Killing init kills every process in its PID namespace.
         if self.init_pid != 0 {
-            drop(signal(self.init_pid, "KILL"));
+            drop(send_signal(self.init_pid, "KILL"));
         }
         let _ = self.namespaces.wait(BOOT_TIMEOUT);
         drop(std::fs::remove_dir_all(&self.dir));
@@ -160,12 +159,7 @@ impl Drop for System {
 }
 
 /// Returns the PID of a process's only child.
-// RENAME child child_pid
-fn child(process: u32) -> Option<u32> {
+fn child_pid(process: u32) -> Option<u32> {
     let path = format!("/proc/{process}/task/{process}/children");
     std::fs::read_to_string(path).ok()?.trim().parse().ok()
 }
-// RENAME all made result
-// RENAME all first init_pid
-// RENAME all why reason
-// RENAME all folder dir

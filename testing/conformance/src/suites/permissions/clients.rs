@@ -15,14 +15,13 @@ const TOPICS: [(&str, &str); 2] = [
 ];
 
 /// Builds the command that produces to a topic with one client library.
-// RENAME Program ProduceCommandBuilder
-type Program<'a> = Box<dyn Fn(&str) -> Run + 'a>;
+type ProduceCommandBuilder<'a> = Box<dyn Fn(&str) -> Run + 'a>;
 
 /// Returns one result line per library and topic. A library that is not installed is skipped,
 /// except in CI, where that is an error.
 pub(super) fn run_cases(broker: &Broker, java: &Java) -> Result<Vec<String>, Failure> {
     prepare(broker, java)?;
-    let mut answers = Vec::new();
+    let mut results = Vec::new();
     for (library, program) in programs(&broker.bootstrap()) {
         let program = match program {
             Ok(program) => program,
@@ -34,15 +33,20 @@ pub(super) fn run_cases(broker: &Broker, java: &Java) -> Result<Vec<String>, Fai
         };
         for (topic, expected) in TOPICS {
             let output = program(topic).timeout_seconds(90).output()?;
-            let said = output.text().trim().to_owned();
-            let said = match said.as_str() {
-                said if said == expected => said.to_owned(),
-                _ => return Err(format!("{library} writes to {topic}: {}", output.all())),
+            let actual = output.text().trim().to_owned();
+            let actual = match actual.as_str() {
+                actual if actual == expected => actual.to_owned(),
+                _ => {
+                    return Err(format!(
+                        "{library} writes to {topic}: {}",
+                        output.combined_text()
+                    ));
+                }
             };
-            answers.push(format!("{library} writes to {topic}: {said}"));
+            results.push(format!("{library} writes to {topic}: {actual}"));
         }
     }
-    Ok(answers)
+    Ok(results)
 }
 
 fn prepare(broker: &Broker, java: &Java) -> Result<(), Failure> {
@@ -63,40 +67,36 @@ fn prepare(broker: &Broker, java: &Java) -> Result<(), Failure> {
 }
 
 /// Returns the programs by library name. The Java client is covered by its own cases.
-fn programs(bootstrap: &str) -> Vec<(&'static str, Result<Program<'_>, Missing>)> {
+fn programs(bootstrap: &str) -> Vec<(&'static str, Result<ProduceCommandBuilder<'_>, Missing>)> {
     let password = format!("{USER}-secret");
     let words = move |first: &str, topic: &str| -> Vec<String> {
         let words = [first, bootstrap, USER, &password, topic].into_iter();
         let words = words.filter(|word| !word.is_empty());
         words.map(str::to_owned).collect()
     };
-    let of_python = |word: &'static str| {
+    let python_program = |word: &'static str| {
         let words = words.clone();
-        tools::python().map(|python| -> Program<'_> {
+        tools::python().map(|python| -> ProduceCommandBuilder<'_> {
             Box::new(move |topic| python.run("write_as.py").args(words(word, topic)))
         })
     };
-    let of_go = |word: &'static str| {
+    let go_program = |word: &'static str| {
         let words = words.clone();
-        tools::go_client()
-            .map(|go| -> Program<'_> { Box::new(move |topic| go.run().args(words(word, topic))) })
+        tools::go_client().map(|go| -> ProduceCommandBuilder<'_> {
+            Box::new(move |topic| go.run().args(words(word, topic)))
+        })
     };
-    let of_node = {
+    let node_program = {
         let words = words.clone();
-        tools::node().map(|node| -> Program<'_> {
+        tools::node().map(|node| -> ProduceCommandBuilder<'_> {
             Box::new(move |topic| node.run("write_as.js").args(words("", topic)))
         })
     };
     vec![
-        ("librdkafka", of_python("confluent")),
-        ("kafka-python", of_python("kafka-python")),
-        ("franz-go", of_go("write-as")),
-        ("sarama", of_go("write-as-sarama")),
-        ("kafkajs", of_node),
+        ("librdkafka", python_program("confluent")),
+        ("kafka-python", python_program("kafka-python")),
+        ("franz-go", go_program("write-as")),
+        ("sarama", go_program("write-as-sarama")),
+        ("kafkajs", node_program),
     ]
 }
-// RENAME all answers results
-// RENAME all said actual
-// RENAME all of_python python_program
-// RENAME all of_go go_program
-// RENAME all of_node node_program

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 use super::TIMEOUT;
 use crate::Failure;
-use crate::harness::brokers::{Kind, free_address};
+use crate::harness::brokers::{BrokerKind, free_address};
 use crate::harness::cluster::{Cluster, Layout, Store, until};
 use crate::harness::process::{Output, Run};
 
@@ -30,8 +30,8 @@ pub(super) struct Fixture {
 
 impl Fixture {
     /// Configures three plaintext nodes, but does not start them.
-    pub(super) fn prepare(kind: &Kind, store: Store) -> Result<Self, Failure> {
-        let Kind::Highwater(program) = kind else {
+    pub(super) fn prepare(kind: &BrokerKind, store: Store) -> Result<Self, Failure> {
+        let BrokerKind::Highwater(program) = kind else {
             return Err("the procedures need Highwater".to_owned());
         };
         let mut layout = match store {
@@ -39,13 +39,13 @@ impl Fixture {
             Store::Zookeeper => Layout::in_zookeeper(NODES.len(), 1),
         };
         layout.first_id = NODES[0];
-        let mut cluster = Cluster::prepare(kind, &layout.with("min.insync.replicas=2"))?;
-        let folder = cluster.dir().join("administrator");
-        install_programs(&folder, program).map_err(|error| error.to_string())?;
+        let mut cluster = Cluster::prepare(kind, &layout.with_setting("min.insync.replicas=2"))?;
+        let dir = cluster.dir().join("administrator");
+        install_programs(&dir, program).map_err(|error| error.to_string())?;
         let mut addresses = BTreeMap::new();
         for id in NODES {
             let node = cluster.node(id)?;
-            symlink(node.dir(), folder.join(format!("machines/host{id}")))
+            symlink(node.dir(), dir.join(format!("machines/host{id}")))
                 .map_err(|error| error.to_string())?;
             addresses.insert((id, 9092), node.bootstrap());
             addresses.insert((id, 9093), node.controller());
@@ -55,7 +55,7 @@ impl Fixture {
         }
         Ok(Self {
             cluster,
-            dir: folder,
+            dir,
             addresses,
         })
     }
@@ -87,7 +87,9 @@ impl Fixture {
         for id in NODES {
             let lines = self.localize(&lines.replace("://:", &format!("://host{id}:")));
             let node = self.cluster.node(id)?;
-            node.set(&lines.replace("/etc/highwater", &node.dir().display().to_string()))?;
+            node.append_setting(
+                &lines.replace("/etc/highwater", &node.dir().display().to_string()),
+            )?;
         }
         Ok(())
     }
@@ -133,8 +135,7 @@ impl Fixture {
     }
 
     /// Returns how often each node has reloaded its certificates.
-    // RENAME reloads reload_counts
-    pub(super) fn reloads(&mut self) -> Result<Vec<usize>, Failure> {
+    pub(super) fn reload_counts(&mut self) -> Result<Vec<usize>, Failure> {
         NODES
             .into_iter()
             .map(|id| self.count_in_log(id, RELOADED))
@@ -161,12 +162,11 @@ impl Fixture {
     }
 }
 
-fn install_programs(folder: &Path, highwater: &Path) -> std::io::Result<()> {
-    let bin = folder.join("bin");
+fn install_programs(dir: &Path, highwater: &Path) -> std::io::Result<()> {
+    let bin = dir.join("bin");
     fs::create_dir_all(&bin)?;
-    fs::create_dir(folder.join("machines"))?;
+    fs::create_dir(dir.join("machines"))?;
     symlink(highwater, bin.join("highwater"))?;
     fs::write(bin.join("scp"), SCP)?;
     fs::set_permissions(bin.join("scp"), fs::Permissions::from_mode(0o755))
 }
-// RENAME all folder dir

@@ -6,7 +6,7 @@ mod producer;
 
 use std::time::Duration;
 
-use crate::harness::brokers::Kind;
+use crate::harness::brokers::BrokerKind;
 use crate::harness::cluster::Store;
 use crate::report::Outcome;
 use crate::tools::{self, Java};
@@ -31,8 +31,7 @@ const UNDER_LOAD: [&str; 4] = [
 ];
 
 /// Commands that a secured cluster must reject, with a part of the expected error.
-// RENAME REJECTED REJECTED_COMMANDS
-const REJECTED: [(&str, &str); 3] = [
+const REJECTED_COMMANDS: [(&str, &str); 3] = [
     (
         "highwater -b host1:9092 --request-timeout 2 topic list",
         "cannot reach a broker",
@@ -48,14 +47,13 @@ const REJECTED: [(&str, &str); 3] = [
 ];
 
 /// Credentials that the rotations must have invalidated.
-// RENAME REVOKED REVOKED_CREDENTIALS
-const REVOKED: [&str; 2] = ["node-a NODE_A_PASSWORD", "billing BILLING_PASSWORD"];
+const REVOKED_CREDENTIALS: [&str; 2] = ["node-a NODE_A_PASSWORD", "billing BILLING_PASSWORD"];
 
 type Scenario = fn(&mut Runner<'_>) -> Result<(), Failure>;
 
 /// Runs all procedures. They are skipped without Java, which the load and ZooKeeper need.
 #[must_use]
-pub fn check(kind: &Kind) -> Vec<Outcome> {
+pub fn check(kind: &BrokerKind) -> Vec<Outcome> {
     let scenarios: [(&str, Scenario); 2] = [
         ("secure a new cluster", new_cluster),
         (
@@ -77,7 +75,7 @@ pub fn check(kind: &Kind) -> Vec<Outcome> {
     outcomes
 }
 
-fn run(kind: &Kind, java: &Java, store: Store, scenario: Scenario) -> Result<(), Failure> {
+fn run(kind: &BrokerKind, java: &Java, store: Store, scenario: Scenario) -> Result<(), Failure> {
     let page =
         std::fs::read_to_string(root().join(PAGE)).map_err(|error| format!("{PAGE}: {error}"))?;
     let mut runner = Runner {
@@ -93,7 +91,7 @@ fn run(kind: &Kind, java: &Java, store: Store, scenario: Scenario) -> Result<(),
 }
 
 fn new_cluster(runner: &mut Runner<'_>) -> Result<(), Failure> {
-    runner.follow("Secure a new cluster")?;
+    runner.run_procedure("Secure a new cluster")?;
     runner.written.push("hello".to_owned());
     runner.verify()
 }
@@ -105,13 +103,13 @@ fn running_cluster(runner: &mut Runner<'_>) -> Result<(), Failure> {
         .shell("highwater -b host1:9092 topic create orders")?;
     runner.restart_producer()?;
     for heading in UNDER_LOAD {
-        runner.follow(heading)?;
+        runner.run_procedure(heading)?;
     }
     if let Some(producer) = runner.producer.take() {
         runner.written.extend(producer.finish()?);
     }
     runner.verify()?;
-    for credentials in REVOKED {
+    for credentials in REVOKED_CREDENTIALS {
         let (user, _) = credentials.split_once(' ').unwrap_or_default();
         let script = format!(
             "sh client-file.sh {credentials}; highwater -b host1:9094 --command-config \
@@ -134,13 +132,12 @@ struct Runner<'a> {
 }
 
 impl Runner<'_> {
-    // RENAME follow run_procedure
-    fn follow(&mut self, heading: &str) -> Result<(), Failure> {
+    fn run_procedure(&mut self, heading: &str) -> Result<(), Failure> {
         let mut reloads = Vec::new();
-        for step in page::steps(&self.page, heading, self.store)? {
+        for step in page::parse_steps(&self.page, heading, self.store)? {
             match &step {
                 Step::Shell(script) => {
-                    reloads = self.fixture.reloads()?;
+                    reloads = self.fixture.reload_counts()?;
                     self.fixture.shell(script).map(drop)
                 }
                 Step::Settings(lines) => self.fixture.configure(lines),
@@ -183,7 +180,7 @@ impl Runner<'_> {
                 read.len()
             ));
         }
-        REJECTED
+        REJECTED_COMMANDS
             .into_iter()
             .try_for_each(|(script, error)| self.expect_rejection(script, error))
     }

@@ -23,13 +23,12 @@ pub(super) enum Step {
 /// Returns the steps of the section with the given heading that apply to `store`.
 ///
 /// Code blocks are steps. A comment `<!-- test: … -->` marks a step that the page gives in prose.
-// RENAME steps parse_steps
-pub(super) fn steps(page: &str, heading: &str, store: Store) -> Result<Vec<Step>, Failure> {
+pub(super) fn parse_steps(page: &str, heading: &str, store: Store) -> Result<Vec<Step>, Failure> {
     let (_, rest) = page
         .split_once(&format!("\n## {heading}\n"))
         .ok_or_else(|| format!("the page has no section \"{heading}\""))?;
     let mut lines = rest.lines().take_while(|line| !line.starts_with("## "));
-    let mut found = Vec::new();
+    let mut parsed = Vec::new();
     while let Some(line) = lines.next() {
         let text = line.trim_start();
         if let Some(language) = text.strip_prefix("```") {
@@ -39,21 +38,21 @@ pub(super) fn steps(page: &str, heading: &str, store: Store) -> Result<Vec<Step>
                 .take_while(|line| line.trim() != "```")
                 .map(|line| line.get(indent..).unwrap_or_default())
                 .collect();
-            found.extend(block_step(language, &block, store)?);
+            parsed.extend(block_step(language, &block, store)?);
         } else if let Some(marker) = text.strip_prefix("<!-- test: ") {
             match marker.trim_end_matches(" -->") {
-                "start" => found.push(Step::Start),
-                "rolling restart" => found.push(Step::RollingRestart),
-                "restart clients" => found.push(Step::RestartClients),
-                "await reload" => found.push(Step::AwaitReload),
+                "start" => parsed.push(Step::Start),
+                "rolling restart" => parsed.push(Step::RollingRestart),
+                "restart clients" => parsed.push(Step::RestartClients),
+                "await reload" => parsed.push(Step::AwaitReload),
                 other => match other.strip_prefix("section ") {
-                    Some(included) => found.extend(steps(page, included, store)?),
+                    Some(included) => parsed.extend(parse_steps(page, included, store)?),
                     None => return Err(format!("unknown step: {text}")),
                 },
             }
         }
     }
-    Ok(found)
+    Ok(parsed)
 }
 
 fn block_step(language: &str, block: &[&str], store: Store) -> Result<Option<Step>, Failure> {
@@ -84,18 +83,17 @@ mod tests {
     fn steps_follow_section_references_and_match_the_store() {
         let shell = || Step::Shell("true".to_owned());
         assert_eq!(
-            steps(PAGE, "Second", Store::Quorum),
+            parse_steps(PAGE, "Second", Store::Quorum),
             Ok(vec![shell(), Step::Start])
         );
         assert_eq!(
-            steps(PAGE, "Second", Store::Zookeeper),
+            parse_steps(PAGE, "Second", Store::Zookeeper),
             Ok(vec![shell(), Step::Settings("a=1".to_owned()), Step::Start])
         );
     }
 
     #[test]
     fn unknown_block_language_is_rejected() {
-        assert!(steps(PAGE, "Third", Store::Quorum).is_err());
+        assert!(parse_steps(PAGE, "Third", Store::Quorum).is_err());
     }
 }
-// RENAME all found parsed

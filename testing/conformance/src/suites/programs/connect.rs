@@ -40,16 +40,16 @@ impl Workers {
 
     /// Returns the command for a new worker.
     pub(super) fn worker(&self, fixture: &Fixture<'_>, number: usize) -> Result<Run, Failure> {
-        let serve = free_address()?;
-        let mut served = self.rest_addresses.borrow_mut();
-        served.truncate(number);
-        served.push(serve);
+        let rest_address = free_address()?;
+        let mut addresses = self.rest_addresses.borrow_mut();
+        addresses.truncate(number);
+        addresses.push(rest_address);
         let bootstrap = fixture.bootstrap();
         let exactly_once = self.exactly_once;
         let string = "org.apache.kafka.connect.storage.StringConverter";
         let settings = format!(
             "bootstrap.servers={bootstrap}\n\
-             listeners=http://{serve}\n\
+             listeners=http://{rest_address}\n\
              group.id=connect\n\
              config.storage.topic=connect-configs\n\
              offset.storage.topic=connect-offsets\n\
@@ -86,8 +86,8 @@ impl Workers {
 
     /// Returns the number of the worker that runs a connector's first task.
     pub(super) fn task_owner(&self, connector: &str) -> Result<usize, Failure> {
-        let served = self.rest_addresses.borrow();
-        let first = served.first().ok_or("there is no worker")?;
+        let addresses = self.rest_addresses.borrow();
+        let first = addresses.first().ok_or("there is no worker")?;
         let path = format!("/connectors/{connector}/status");
         until(
             ASSIGNMENT_TIMEOUT,
@@ -96,9 +96,9 @@ impl Workers {
                 let status = http::send("GET", *first, &path, "")?;
                 let status: Value =
                     serde_json::from_str(&status).map_err(|error| error.to_string())?;
-                let runs = status["tasks"][0]["worker_id"].as_str();
-                let is_it = |address: &SocketAddr| runs == Some(&address.to_string());
-                Ok(served.iter().position(is_it))
+                let worker_id = status["tasks"][0]["worker_id"].as_str();
+                let is_owner = |address: &SocketAddr| worker_id == Some(&address.to_string());
+                Ok(addresses.iter().position(is_owner))
             },
         )
     }
@@ -109,53 +109,53 @@ pub(super) fn find(_: &Clients) -> Result<InstalledProgram, Missing> {
     let version = format!("Kafka Connect {}", program.version);
     Ok(InstalledProgram::pipeline(
         version,
-        Files(Workers::new(program)),
+        FileCopyPipeline(Workers::new(program)),
     ))
 }
 
-// RENAME Files FileCopyPipeline
-struct Files(Workers);
+struct FileCopyPipeline(Workers);
 
-impl Pipeline for Files {
+impl Pipeline for FileCopyPipeline {
     fn worker(&self, fixture: &Fixture<'_>, number: usize) -> Result<Run, Failure> {
         self.0.worker(fixture, number)
     }
 
     fn after_workers(&self, fixture: &mut Fixture<'_>) -> Result<(), Failure> {
-        let folder = fixture.path("files");
-        std::fs::create_dir(&folder).map_err(|error| format!("{}: {error}", folder.display()))?;
+        let dir = fixture.path("files");
+        std::fs::create_dir(&dir).map_err(|error| format!("{}: {error}", dir.display()))?;
         let files = [0, 1, 2, 3].map(|partition| format!("{INPUT}-{partition}"));
         self.0.create(
             "sink",
             &json!({"connector.class": "LinesSink", "tasks.max": "2", "topics": INPUT,
-                "folder": folder}),
+                "folder": dir}),
         )?;
         self.0.create(
             "source",
             &json!({
                 "connector.class": "LinesSource", "tasks.max": "2", "topic": OUTPUT,
-                "folder": folder, "files": files.join(","),
+                "folder": dir, "files": files.join(","),
             }),
         )
     }
 }
 
-// RENAME find_exact find_exactly_once
-pub(super) fn find_exact(_: &Clients) -> Result<InstalledProgram, Missing> {
+pub(super) fn find_exactly_once(_: &Clients) -> Result<InstalledProgram, Missing> {
     let program = java_program("connect", &[RUNTIME])?;
     let version = format!("Kafka Connect {}", program.version);
     let workers = Workers {
         exactly_once: "enabled",
         ..Workers::new(program)
     };
-    Ok(InstalledProgram::pipeline(version, ExactFiles(workers)))
+    Ok(InstalledProgram::pipeline(
+        version,
+        ExactlyOncePipeline(workers),
+    ))
 }
 
 /// A separate writer appends to files, and an exactly-once source copies each line to a record.
-// RENAME ExactFiles ExactlyOncePipeline
-struct ExactFiles(Workers);
+struct ExactlyOncePipeline(Workers);
 
-impl Pipeline for ExactFiles {
+impl Pipeline for ExactlyOncePipeline {
     fn worker(&self, fixture: &Fixture<'_>, number: usize) -> Result<Run, Failure> {
         self.0.worker(fixture, number)
     }
@@ -166,8 +166,8 @@ impl Pipeline for ExactFiles {
     }
 
     fn before_workers(&self, fixture: &mut Fixture<'_>) -> Result<(), Failure> {
-        let folder = fixture.path("files");
-        std::fs::create_dir(&folder).map_err(|error| format!("{}: {error}", folder.display()))
+        let dir = fixture.path("files");
+        std::fs::create_dir(&dir).map_err(|error| format!("{}: {error}", dir.display()))
     }
 
     fn after_workers(&self, fixture: &mut Fixture<'_>) -> Result<(), Failure> {
@@ -190,8 +190,3 @@ impl Pipeline for ExactFiles {
         true
     }
 }
-// RENAME all serve rest_address
-// RENAME all served addresses
-// RENAME all runs worker_id
-// RENAME all is_it is_owner
-// RENAME all folder dir

@@ -11,23 +11,21 @@ const KEYS: u64 = 16;
 
 /// Summary of a run in which every record was delivered.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-// RENAME Count DeliveryStats
-pub struct Count {
+pub struct DeliveryStats {
     /// Number of acknowledged records.
     pub acknowledged: usize,
     /// Number of duplicate deliveries.
-    // RENAME repeated duplicates
-    pub repeated: usize,
+    pub duplicates: usize,
     /// Whether per-key order was required and verified.
     pub ordered: bool,
 }
 
-impl Count {
+impl DeliveryStats {
     /// Compares the acknowledged records with the delivered ones, given in arrival order. Fails if
     /// a record is missing or, with `ordered`, first arrived after a later record with the same
     /// key.
     pub fn of(acknowledged: &[u64], arrived: &[u64], ordered: bool) -> Result<Self, Failure> {
-        let missing = missing(acknowledged, arrived);
+        let missing = missing_records(acknowledged, arrived);
         if let Some(first) = missing.first() {
             return Err(format!(
                 "{} of {} acknowledged records did not arrive, the first is {first}",
@@ -56,15 +54,14 @@ impl Count {
         }
         Ok(Self {
             acknowledged: acknowledged.len(),
-            repeated: arrived.len() - seen.len(),
+            duplicates: arrived.len() - seen.len(),
             ordered,
         })
     }
 }
 
 /// Returns the acknowledged records that have not arrived.
-// RENAME missing missing_records
-pub(super) fn missing(acknowledged: &[u64], arrived: &[u64]) -> Vec<u64> {
+pub(super) fn missing_records(acknowledged: &[u64], arrived: &[u64]) -> Vec<u64> {
     let arrived: BTreeSet<&u64> = arrived.iter().collect();
     let missing = acknowledged
         .iter()
@@ -72,13 +69,13 @@ pub(super) fn missing(acknowledged: &[u64], arrived: &[u64]) -> Vec<u64> {
     missing.copied().collect()
 }
 
-impl fmt::Display for Count {
+impl fmt::Display for DeliveryStats {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "all {} records arrived", self.acknowledged)?;
         if self.ordered {
             f.write_str(", in order per key")?;
         }
-        match self.repeated {
+        match self.duplicates {
             0 => Ok(()),
             repeated => write!(f, ", {repeated} of them again"),
         }
@@ -92,12 +89,12 @@ mod tests {
     #[test]
     fn losses_duplicates_and_reordering_are_detected() {
         let all = [0, 1, 16, 17];
-        let count = Count::of(&all, &[1, 17, 0, 1, 16, 17], true).expect("all are there");
-        assert_eq!((count.acknowledged, count.repeated), (4, 2));
-        let lost = Count::of(&all, &[0, 1, 17], true).expect_err("one is missing");
+        let count = DeliveryStats::of(&all, &[1, 17, 0, 1, 16, 17], true).expect("all are there");
+        assert_eq!((count.acknowledged, count.duplicates), (4, 2));
+        let lost = DeliveryStats::of(&all, &[0, 1, 17], true).expect_err("one is missing");
         assert!(lost.starts_with("1 of 4") && lost.ends_with("is 16"));
-        let late = Count::of(&all, &[16, 0, 1, 17], true).expect_err("0 is late");
+        let late = DeliveryStats::of(&all, &[16, 0, 1, 17], true).expect_err("0 is late");
         assert!(late.ends_with("record 0 arrived after 16"));
-        assert!(Count::of(&all, &[16, 0, 1, 17], false).is_ok());
+        assert!(DeliveryStats::of(&all, &[16, 0, 1, 17], false).is_ok());
     }
 }

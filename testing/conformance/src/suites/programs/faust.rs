@@ -19,11 +19,8 @@ pub(super) fn find(_clients: &Clients) -> Result<InstalledProgram, Missing> {
 
 impl Pipeline for Faust {
     fn worker(&self, fixture: &Fixture<'_>, number: usize) -> Result<Run, Failure> {
-        let folder = fixture.path(&format!("faust-{number}"));
+        let dir = fixture.path(&format!("faust-{number}"));
         let run = self.0.run("faust_copy.py");
-        Ok(run
-            .args([&fixture.bootstrap(), INPUT, OUTPUT])
-            .args([folder]))
+        Ok(run.args([&fixture.bootstrap(), INPUT, OUTPUT]).args([dir]))
     }
 }
-// RENAME all folder dir

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 
 use crate::Failure;
 use crate::clients::Clients;
-use crate::harness::brokers::Kind;
+use crate::harness::brokers::BrokerKind;
 use crate::harness::cluster::{Cluster, Layout, NewTopic};
 use crate::harness::process::{BackgroundProcess, Output, Run};
 
@@ -26,7 +26,7 @@ pub struct Fixture<'a> {
 
 impl<'a> Fixture<'a> {
     /// Starts three brokers and creates the topics.
-    pub fn new(kind: &Kind, clients: &'a Clients) -> Result<Self, Failure> {
+    pub fn new(kind: &BrokerKind, clients: &'a Clients) -> Result<Self, Failure> {
         Self::of(Cluster::start(kind, &Layout::combined(3))?, clients)
     }
 
@@ -36,7 +36,7 @@ impl<'a> Fixture<'a> {
             cluster.keep();
         }
         for topic in [INPUT, OUTPUT] {
-            let topic = NewTopic::spread(topic, 4, 3).with("min.insync.replicas", "2");
+            let topic = NewTopic::auto_assigned(topic, 4, 3).with("min.insync.replicas", "2");
             cluster.admin().create(&topic)?;
         }
         Ok(Self {
@@ -107,8 +107,7 @@ impl<'a> Fixture<'a> {
 
     /// Returns the numbers that workers printed as `R NUMBER`, in order.
     #[must_use]
-    // RENAME printed printed_numbers
-    pub fn printed(&self) -> Vec<u64> {
+    pub fn printed_numbers(&self) -> Vec<u64> {
         let bytes = std::fs::read(self.workers_log()).unwrap_or_default();
         let text = String::from_utf8_lossy(&bytes);
         let number = |line: &str| line.strip_prefix("R ")?.parse().ok();

@@ -10,13 +10,11 @@ use crate::harness::process::Run;
 use crate::tools::{JavaProgram, Missing, java_program};
 use crate::{Failure, root};
 
-// RENAME FLINK FLINK_VERSION
-const FLINK: &str = "2.2.1";
+const FLINK_VERSION: &str = "2.2.1";
 const CONNECTOR: [&str; 3] = ["org.apache.flink", "flink-connector-kafka", "5.0.0-2.2"];
 /// The `--add-opens` flags from Flink's own scripts, and a longer startup timeout for busy
 /// machines, which Flink's corresponding setting does not control.
-// RENAME OPTIONS JVM_OPTIONS
-const OPTIONS: &str = "-Dpekko.remote.classic.startup-timeout=60s \
+const JVM_OPTIONS: &str = "-Dpekko.remote.classic.startup-timeout=60s \
      --add-opens=java.base/java.lang=ALL-UNNAMED --add-opens=java.base/java.net=ALL-UNNAMED \
      --add-opens=java.base/java.io=ALL-UNNAMED --add-opens=java.base/java.nio=ALL-UNNAMED \
      --add-opens=java.base/sun.nio.ch=ALL-UNNAMED \
@@ -38,13 +36,12 @@ pub(super) fn find(_: &Clients) -> Result<InstalledProgram, Missing> {
 }
 
 /// Uses exactly-once delivery, with one transaction per checkpoint.
-// RENAME find_exact find_exactly_once
-pub(super) fn find_exact(_: &Clients) -> Result<InstalledProgram, Missing> {
+pub(super) fn find_exactly_once(_: &Clients) -> Result<InstalledProgram, Missing> {
     find_with("EXACTLY_ONCE")
 }
 
 fn find_with(guarantee: &'static str) -> Result<InstalledProgram, Missing> {
-    let artifact = |name| ["org.apache.flink", name, FLINK];
+    let artifact = |name| ["org.apache.flink", name, FLINK_VERSION];
     let artifacts = [
         artifact("flink-clients"),
         artifact("flink-streaming-java"),
@@ -53,7 +50,7 @@ fn find_with(guarantee: &'static str) -> Result<InstalledProgram, Missing> {
         CONNECTOR,
     ];
     let program = java_program("flink", &artifacts)?;
-    let version = format!("Flink {FLINK}, connector {}", CONNECTOR[2]);
+    let version = format!("Flink {FLINK_VERSION}, connector {}", CONNECTOR[2]);
     let manager = Cell::default();
     let flink = Flink {
         program,
@@ -67,20 +64,20 @@ impl Flink {
     /// Returns the command for a Flink process with the shared settings.
     fn run(&self, fixture: &Fixture<'_>, class: &str) -> Run {
         let settings = root().join("testing/conformance/java/flink");
-        let folder = fixture.path("flink").display().to_string();
-        let run = self.program.run(class).env("JDK_JAVA_OPTIONS", OPTIONS);
+        let dir = fixture.path("flink").display().to_string();
+        let run = self.program.run(class).env("JDK_JAVA_OPTIONS", JVM_OPTIONS);
         run.args(["--configDir".into(), settings]).args([
             format!("-Djobmanager.rpc.port={}", self.manager.get()),
-            format!("-Dexecution.checkpointing.dir=file://{folder}/checkpoints"),
-            format!("-Dio.tmp.dirs={folder}"),
+            format!("-Dexecution.checkpointing.dir=file://{dir}/checkpoints"),
+            format!("-Dio.tmp.dirs={dir}"),
         ])
     }
 }
 
 impl Pipeline for Flink {
     fn before_workers(&self, fixture: &mut Fixture<'_>) -> Result<(), Failure> {
-        let folder = fixture.path("flink");
-        std::fs::create_dir(&folder).map_err(|error| format!("{}: {error}", folder.display()))?;
+        let dir = fixture.path("flink");
+        std::fs::create_dir(&dir).map_err(|error| format!("{}: {error}", dir.display()))?;
         self.manager.set(free_address()?.port());
         let class = "org.apache.flink.container.entrypoint.StandaloneApplicationClusterEntryPoint";
         let run = self.run(fixture, class);
@@ -102,4 +99,3 @@ impl Pipeline for Flink {
         self.guarantee == "EXACTLY_ONCE"
     }
 }
-// RENAME all folder dir

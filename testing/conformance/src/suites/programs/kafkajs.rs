@@ -28,7 +28,7 @@ impl Pipeline for Kafkajs {
         Ok(self.0.run("program.js").args(words))
     }
 
-    fn arrived(&self, fixture: &Fixture<'_>) -> Result<Vec<u64>, Failure> {
-        Ok(fixture.printed())
+    fn delivered_records(&self, fixture: &Fixture<'_>) -> Result<Vec<u64>, Failure> {
+        Ok(fixture.printed_numbers())
     }
 }

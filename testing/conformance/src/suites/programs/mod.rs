@@ -24,14 +24,14 @@ use std::fmt;
 
 use crate::Failure;
 use crate::clients::Clients;
-use crate::harness::brokers::Kind;
+use crate::harness::brokers::BrokerKind;
 use crate::report::Outcome;
 use crate::tools::Missing;
 
-pub use count::Count;
+pub use count::DeliveryStats;
 pub use fixture::{Fixture, INPUT, OUTPUT};
 pub use pipeline::Pipeline;
-pub use table::document;
+pub use table::render_report;
 
 /// An ecosystem program under test.
 #[derive(Clone, Copy, Debug)]
@@ -98,12 +98,12 @@ pub const PROGRAMS: &[Program] = &[
     Program {
         name: "exact-connect",
         workload: "two workers copy files to a topic, exactly once",
-        find: connect::find_exact,
+        find: connect::find_exactly_once,
     },
     Program {
         name: "exact-flink",
         workload: "a job on two task managers copies a topic, exactly once",
-        find: flink::find_exact,
+        find: flink::find_exactly_once,
     },
 ];
 
@@ -115,7 +115,7 @@ pub struct InstalledProgram {
 }
 
 /// Runs the program against a cluster of the given kind and returns a summary of the result.
-type RunAgainst = dyn Fn(&Kind, &Clients) -> Result<String, Failure>;
+type RunAgainst = dyn Fn(&BrokerKind, &Clients) -> Result<String, Failure>;
 
 impl InstalledProgram {
     /// Wraps a [`Pipeline`].
@@ -129,7 +129,7 @@ impl InstalledProgram {
     /// summary.
     pub fn custom(
         version: impl Into<String>,
-        run: impl Fn(&Kind, &Clients) -> Result<String, Failure> + 'static,
+        run: impl Fn(&BrokerKind, &Clients) -> Result<String, Failure> + 'static,
     ) -> Self {
         Self {
             version: version.into(),
@@ -164,26 +164,28 @@ pub struct Row {
 
 /// Runs a program against each of the given products.
 #[must_use]
-pub fn run(program: Program, clients: &Clients, ours: Option<&Kind>, kafka: Option<&Kind>) -> Row {
-    let found = (program.find)(clients);
-    let work = |kind: &Kind| {
+pub fn run(
+    program: Program,
+    clients: &Clients,
+    ours: Option<&BrokerKind>,
+    kafka: Option<&BrokerKind>,
+) -> Row {
+    let installed = (program.find)(clients);
+    let run_against = |kind: &BrokerKind| {
         let name = format!("{} with {}", program.name, kind.name());
-        let (outcome, counted) = match &found {
+        let (outcome, summary) = match &installed {
             Err(missing) => (Outcome::skipped(name, missing), String::new()),
-            Ok(found) => match (found.run)(kind, clients) {
-                Ok(counted) => (Outcome::of(name, Ok(())), counted),
-                Err(why) => (Outcome::of::<()>(name, Err(why)), String::new()),
+            Ok(installed) => match (installed.run)(kind, clients) {
+                Ok(summary) => (Outcome::of(name, Ok(())), summary),
+                Err(reason) => (Outcome::of::<()>(name, Err(reason)), String::new()),
             },
         };
-        println!("  {}: {} {counted}", outcome.name, outcome.status);
-        ProgramResult {
-            outcome,
-            summary: counted,
-        }
+        println!("  {}: {} {summary}", outcome.name, outcome.status);
+        ProgramResult { outcome, summary }
     };
-    let (ours, kafka) = (ours.map(work), kafka.map(work));
-    let version = match &found {
-        Ok(found) => found.version.clone(),
+    let (ours, kafka) = (ours.map(run_against), kafka.map(run_against));
+    let version = match &installed {
+        Ok(installed) => installed.version.clone(),
         Err(missing) => missing.to_string(),
     };
     Row {
@@ -193,7 +195,3 @@ pub fn run(program: Program, clients: &Clients, ours: Option<&Kind>, kafka: Opti
         kafka,
     }
 }
-// RENAME all found installed
-// RENAME all work run_against
-// RENAME all counted summary
-// RENAME all why reason

@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
-use super::count::{Count, missing};
+use super::count::{DeliveryStats, missing_records};
 use super::fixture::{Fixture, OUTPUT};
 use crate::Failure;
 use crate::clients::Clients;
 use crate::clients::producer::PacedProducer;
-use crate::harness::brokers::Kind;
+use crate::harness::brokers::BrokerKind;
 use crate::harness::cluster::until;
 use crate::harness::process::{BackgroundProcess, Run};
 
@@ -50,8 +50,7 @@ pub trait Pipeline {
     }
 
     /// Returns the delivered records in arrival order. The default reads the topic `output`.
-    // RENAME arrived delivered_records
-    fn arrived(&self, fixture: &Fixture<'_>) -> Result<Vec<u64>, Failure> {
+    fn delivered_records(&self, fixture: &Fixture<'_>) -> Result<Vec<u64>, Failure> {
         fixture.read(OUTPUT)
     }
 
@@ -69,10 +68,10 @@ pub trait Pipeline {
 /// Runs the program on a new cluster, kills a worker and a broker, and verifies the delivered
 /// records.
 pub(super) fn run(
-    kind: &Kind,
+    kind: &BrokerKind,
     clients: &Clients,
     program: &dyn Pipeline,
-) -> Result<Count, Failure> {
+) -> Result<DeliveryStats, Failure> {
     let mut fixture = Fixture::new(kind, clients)?;
     program.before_workers(&mut fixture)?;
     let mut workers = Vec::new();
@@ -81,27 +80,27 @@ pub(super) fn run(
     }
     program.after_workers(&mut fixture)?;
     let mut writer = PacedProducer::start(program.writer(&fixture)?, &fixture.path("writer.log"))?;
-    let mut written_arrives =
+    let mut write_and_await_delivery =
         |fixture: &Fixture<'_>, workers: &mut [BackgroundProcess], after: &str| {
             writer.wait_for_acks(RECORDS_PER_PHASE)?;
             wait_for_delivery(program, fixture, workers, &acknowledged(&writer))
-                .map_err(|why| format!("after {after}: {why}"))
+                .map_err(|reason| format!("after {after}: {reason}"))
         };
-    written_arrives(&fixture, &mut workers, "the start")?;
+    write_and_await_delivery(&fixture, &mut workers, "the start")?;
 
     let busy = program.busy_worker(&fixture)?;
     if let Some(worker) = workers.get_mut(busy) {
         worker.kill();
         *worker = start(program, &fixture, WORKERS)?;
     }
-    written_arrives(&fixture, &mut workers, "a worker was killed")?;
+    write_and_await_delivery(&fixture, &mut workers, "a worker was killed")?;
 
     let leader = fixture.leader()?;
     fixture.cluster.node(leader)?.kill();
-    written_arrives(&fixture, &mut workers, "a broker was killed")?;
+    write_and_await_delivery(&fixture, &mut workers, "a broker was killed")?;
     fixture.cluster.node(leader)?.start()?;
     fixture.cluster.wait_until_formed()?;
-    written_arrives(&fixture, &mut workers, "the broker was started again")?;
+    write_and_await_delivery(&fixture, &mut workers, "the broker was started again")?;
 
     let written: Vec<u64> = writer
         .finish()?
@@ -110,8 +109,12 @@ pub(super) fn run(
         .map(|ack| ack.sequence)
         .collect();
     wait_for_delivery(program, &fixture, &mut workers, &written)?;
-    let count = Count::of(&written, &program.arrived(&fixture)?, program.keeps_order())?;
-    match count.repeated {
+    let count = DeliveryStats::of(
+        &written,
+        &program.delivered_records(&fixture)?,
+        program.keeps_order(),
+    )?;
+    match count.duplicates {
         repeated if repeated > 0 && program.is_exactly_once() => {
             Err(format!("{repeated} records arrived twice"))
         }
@@ -140,10 +143,10 @@ fn wait_for_delivery(
     workers: &mut [BackgroundProcess],
     written: &[u64],
 ) -> Result<(), Failure> {
-    let what = "all acknowledged records arrive";
-    until(DELIVERY_TIMEOUT, what, || {
+    let condition = "all acknowledged records arrive";
+    until(DELIVERY_TIMEOUT, condition, || {
         std::thread::sleep(POLL_INTERVAL);
-        let missing = missing(written, &program.arrived(fixture)?);
+        let missing = missing_records(written, &program.delivered_records(fixture)?);
         match missing.first() {
             None => Ok(Some(())),
             Some(first) => Err(format!(
@@ -164,6 +167,3 @@ fn wait_for_delivery(
         }
     }
 }
-// RENAME all written_arrives write_and_await_delivery
-// RENAME all what condition
-// RENAME all why reason

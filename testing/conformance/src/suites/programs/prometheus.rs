@@ -10,7 +10,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use super::{Fixture, INPUT, InstalledProgram};
 use crate::clients::Clients;
 use crate::clients::producer::PacedProducer;
-use crate::harness::brokers::{Kind, free_address};
+use crate::harness::brokers::{BrokerKind, free_address};
 use crate::harness::cluster::{Cluster, Layout, until};
 use crate::harness::process::{BackgroundProcess, Run};
 use crate::tools::{self, Missing, Prometheus};
@@ -20,10 +20,8 @@ use crate::{Failure, root};
 const DASHBOARD_QUERIES: &str = include_str!("../../../dashboards.txt");
 /// The dashboard that uses the brokers' metric names unchanged. The other dashboard needs
 /// `metric_relabel_configs`.
-// RENAME PLAIN STRIMZI
-const PLAIN: &str = "strimzi";
-// RENAME RENAMED CONFLUENT
-const RENAMED: &str = "confluent";
+const STRIMZI: &str = "strimzi";
+const CONFLUENT: &str = "confluent";
 /// Typical JMX exporter rules for naming Kafka's metrics.
 const EXPORTER_RULES: &str = r#"lowercaseOutputName: true
 lowercaseOutputLabelNames: true
@@ -66,10 +64,8 @@ rules:
 const INITIAL_RECORDS: usize = 400;
 /// Scrape intervals in seconds. Kafka can take 15 seconds to respond when three brokers share a
 /// machine.
-// RENAME READ_HIGHWATER_SECONDS HIGHWATER_SCRAPE_SECONDS
-const READ_HIGHWATER_SECONDS: u64 = 1;
-// RENAME READ_KAFKA_SECONDS KAFKA_SCRAPE_SECONDS
-const READ_KAFKA_SECONDS: u64 = 20;
+const HIGHWATER_SCRAPE_SECONDS: u64 = 1;
+const KAFKA_SCRAPE_SECONDS: u64 = 20;
 /// Prefix of the metrics that Kafka registers only after the first failure.
 const FAILURE_METRIC_PREFIX: &str = "kafka_server_brokertopicmetrics_failed";
 /// Timeout for a change to appear in Prometheus.
@@ -90,60 +86,55 @@ pub(super) fn find(_clients: &Clients) -> Result<InstalledProgram, Missing> {
 
 /// The address and files of a Prometheus server.
 struct Server<'a> {
-    kind: &'a Kind,
+    kind: &'a BrokerKind,
     tool: &'a Prometheus,
     address: String,
-    // RENAME folder dir
-    folder: &'a Path,
+    dir: &'a Path,
 }
 
 impl Server<'_> {
     fn start(&self) -> Result<BackgroundProcess, Failure> {
-        let (settings, data) = (
-            self.folder.join("prometheus.yml"),
-            self.folder.join("prometheus"),
-        );
+        let (settings, data) = (self.dir.join("prometheus.yml"), self.dir.join("prometheus"));
         let run: Run = self.tool.server(&settings, &data, &self.address);
-        run.start(&self.folder.join("prometheus.log"))
+        run.start(&self.dir.join("prometheus.log"))
     }
 
     /// Evaluates a query and returns its result as an integer.
-    // RENAME number query_number
-    fn number(&self, question: &str, time: Option<f64>) -> Result<Option<u64>, Failure> {
-        let answer = self.tool.query(&self.address, question, time)?;
-        let value = answer.lines().find_map(|line| line.split("=> ").nth(1));
+    fn query_number(&self, query: &str, time: Option<f64>) -> Result<Option<u64>, Failure> {
+        let output = self.tool.query(&self.address, query, time)?;
+        let value = output.lines().find_map(|line| line.split("=> ").nth(1));
         let value = value.and_then(|rest| rest.split(' ').next());
         Ok(value.and_then(|value| value.parse().ok()))
     }
 
-    fn until_number(&self, question: &str, expected: u64) -> Result<(), Failure> {
+    fn until_number(&self, query: &str, expected: u64) -> Result<(), Failure> {
         until(
             OBSERVATION_TIMEOUT,
-            &format!("{question} is {expected}"),
-            || match self.number(question, None)? {
-                Some(found) if found == expected => Ok(Some(())),
-                found => Err(format!("it is {found:?}")),
+            &format!("{query} is {expected}"),
+            || match self.query_number(query, None)? {
+                Some(actual) if actual == expected => Ok(Some(())),
+                actual => Err(format!("it is {actual:?}")),
             },
         )
     }
 
     /// Returns the indexes of the queries that currently have data.
     fn queries_with_data(&self) -> Result<BTreeSet<usize>, Failure> {
-        let answered = self.tool.query(&self.address, "answered", None)?;
-        Ok(answered.lines().filter_map(query_index).collect())
+        let with_results = self.tool.query(&self.address, "answered", None)?;
+        Ok(with_results.lines().filter_map(query_index).collect())
     }
 
     /// Waits until every dashboard query has data, except those whose metric Highwater lacks.
     fn until_queries_have_data(&self, when: &str) -> Result<BTreeSet<usize>, Failure> {
         until(OBSERVATION_TIMEOUT, "every panel has data", || {
-            let answered = self.queries_with_data()?;
+            let with_results = self.queries_with_data()?;
             let expected = panel_queries()
                 .enumerate()
                 .filter(|(_, it)| it.is_expected(self.kind));
-            let without = expected.filter(|(place, _)| !answered.contains(place));
-            let without: Vec<&str> = without.map(|(_, question)| question.metric).collect();
+            let without = expected.filter(|(index, _)| !with_results.contains(index));
+            let without: Vec<&str> = without.map(|(_, query)| query.metric).collect();
             match without.len() {
-                0 => Ok(Some(answered)),
+                0 => Ok(Some(with_results)),
                 count => Err(format!("{when}, {count} have none: {}", without.join(", "))),
             }
         })
@@ -171,8 +162,8 @@ fn panel_queries() -> impl Iterator<Item = PanelQuery> {
         .lines()
         .filter(|line| !line.starts_with('#'));
     lines.filter_map(|line| {
-        let (line, none) = match line.split_once(" = ") {
-            Some((line, none)) => (line, Some(none)),
+        let (line, unsupported) = match line.split_once(" = ") {
+            Some((line, unsupported)) => (line, Some(unsupported)),
             None => (line, None),
         };
         let mut words = line.splitn(3, ' ');
@@ -180,16 +171,16 @@ fn panel_queries() -> impl Iterator<Item = PanelQuery> {
             dashboard: words.next()?,
             is_rate: words.next()? == "rate",
             metric: words.next()?,
-            unsupported_reason: none,
+            unsupported_reason: unsupported,
         })
     })
 }
 
 impl PanelQuery {
     /// Returns whether the query must have data on brokers of this kind.
-    fn is_expected(&self, kind: &Kind) -> bool {
-        let is_there = kind.is_highwater() || !self.metric.starts_with(FAILURE_METRIC_PREFIX);
-        self.unsupported_reason.is_none() && is_there
+    fn is_expected(&self, kind: &BrokerKind) -> bool {
+        let is_registered = kind.is_highwater() || !self.metric.starts_with(FAILURE_METRIC_PREFIX);
+        self.unsupported_reason.is_none() && is_registered
     }
 
     /// Returns the query in PromQL, restricted to the dashboard's scrape job.
@@ -205,58 +196,56 @@ impl PanelQuery {
 
 /// Returns the manual's alert rules, followed by a recording rule for each dashboard query.
 fn rules() -> Result<String, Failure> {
-    let manual = block("groups:")?;
+    let manual = manual_yaml_block("groups:")?;
     let mut text = format!("{manual}  - name: dashboards\n    rules:\n");
-    for (place, question) in panel_queries().enumerate() {
+    for (index, query) in panel_queries().enumerate() {
         let _ = write!(
             text,
             "      - record: answered\n        expr: '{}'\n        labels: {{place: \
-             \"{place}\"}}\n",
-            question.expression()
+             \"{index}\"}}\n",
+            query.expression()
         );
     }
     Ok(text)
 }
 
 /// Returns the YAML block in `docs/monitor.md` that starts with the line `first`.
-// RENAME block manual_yaml_block
-fn block(first: &str) -> Result<String, Failure> {
+fn manual_yaml_block(first: &str) -> Result<String, Failure> {
     let page = root().join("docs/monitor.md");
     let text = std::fs::read_to_string(&page).map_err(|error| error.to_string())?;
     let begin = format!("```yaml\n{first}\n");
-    let found = text
+    let actual = text
         .split_once(&begin)
         .and_then(|(_, rest)| rest.split_once("```"));
-    match found {
+    match actual {
         Some((lines, _)) => Ok(format!("{first}\n{lines}")),
         None => Err(format!("{} has no block {first}", page.display())),
     }
 }
 
-fn settings(kind: &Kind, addresses: &[String]) -> Result<String, Failure> {
+fn settings(kind: &BrokerKind, addresses: &[String]) -> Result<String, Failure> {
     let seconds = match kind.is_highwater() {
-        true => READ_HIGHWATER_SECONDS,
-        false => READ_KAFKA_SECONDS,
+        true => HIGHWATER_SCRAPE_SECONDS,
+        false => KAFKA_SCRAPE_SECONDS,
     };
     let targets = format!(
         "    static_configs: [{{targets: ['{}']}}]\n",
         addresses.join("', '")
     );
-    let renaming = block("metric_relabel_configs:")?;
+    let renaming = manual_yaml_block("metric_relabel_configs:")?;
     let renaming: String = renaming
         .lines()
         .map(|line| format!("    {line}\n"))
         .collect();
     Ok(format!(
         "global: {{scrape_interval: {seconds}s, scrape_timeout: {seconds}s, evaluation_interval: \
-         1s}}\nrule_files: [rules.yml]\nscrape_configs:\n  - job_name: {PLAIN}\n{targets}  - \
-         job_name: {RENAMED}\n{targets}{renaming}"
+         1s}}\nrule_files: [rules.yml]\nscrape_configs:\n  - job_name: {STRIMZI}\n{targets}  - \
+         job_name: {CONFLUENT}\n{targets}{renaming}"
     ))
 }
 
 /// Starts three brokers that export metrics, and returns their metrics addresses too.
-// RENAME cluster start_cluster
-fn cluster(kind: &Kind) -> Result<(Cluster, Vec<String>), Failure> {
+fn start_cluster(kind: &BrokerKind) -> Result<(Cluster, Vec<String>), Failure> {
     let mut cluster = Cluster::prepare(kind, &Layout::combined(3))?;
     let rules = cluster.dir().join("exporter.yml");
     std::fs::write(&rules, EXPORTER_RULES).map_err(|error| error.to_string())?;
@@ -265,7 +254,7 @@ fn cluster(kind: &Kind) -> Result<(Cluster, Vec<String>), Failure> {
         let address = free_address()?;
         let node = cluster.node(id)?;
         if kind.is_highwater() {
-            node.set(&format!("highwater.metrics.listener={address}"))?;
+            node.append_setting(&format!("highwater.metrics.listener={address}"))?;
         } else {
             let jar = tools::java_exporter().map_err(|missing| missing.to_string())?;
             let agent = format!("-javaagent:{}={address}:{}", jar.display(), rules.display());
@@ -277,12 +266,12 @@ fn cluster(kind: &Kind) -> Result<(Cluster, Vec<String>), Failure> {
     Ok((cluster, addresses))
 }
 
-fn run(kind: &Kind, clients: &Clients, tool: &Prometheus) -> Result<String, Failure> {
-    let (cluster, addresses) = cluster(kind)?;
+fn run(kind: &BrokerKind, clients: &Clients, tool: &Prometheus) -> Result<String, Failure> {
+    let (cluster, addresses) = start_cluster(kind)?;
     let mut fixture = Fixture::of(cluster, clients)?;
-    let folder = fixture.path("");
+    let dir = fixture.path("");
     let write = |name: &str, text: String| {
-        std::fs::write(folder.join(name), text).map_err(|error| error.to_string())
+        std::fs::write(dir.join(name), text).map_err(|error| error.to_string())
     };
     write("prometheus.yml", settings(kind, &addresses)?)?;
     write("rules.yml", rules()?)?;
@@ -290,7 +279,7 @@ fn run(kind: &Kind, clients: &Clients, tool: &Prometheus) -> Result<String, Fail
         kind,
         tool,
         address: free_address()?.to_string(),
-        folder: &folder,
+        dir: &dir,
     };
     let mut running = server.start()?;
 
@@ -313,33 +302,33 @@ fn run(kind: &Kind, clients: &Clients, tool: &Prometheus) -> Result<String, Fail
     running.kill();
     running = server.start()?;
     server.until_queries_have_data("after Prometheus was killed")?;
-    if server.number(&count, Some(counted_at))? != Some(written) {
+    if server.query_number(&count, Some(counted_at))? != Some(written) {
         return Err("after Prometheus was killed, the earlier count has changed".to_owned());
     }
     let leader = fixture.leader()?;
     fixture.cluster.node(leader)?.kill();
-    server.until_number(&format!("count(up{{job=\"{PLAIN}\"}} == 1)"), 2)?;
+    server.until_number(&format!("count(up{{job=\"{STRIMZI}\"}} == 1)"), 2)?;
     server.until_queries_have_data("after a broker was killed")?;
     fixture.cluster.node(leader)?.start()?;
-    server.until_number(&format!("count(up{{job=\"{PLAIN}\"}} == 1)"), 3)?;
-    let answered = server.until_queries_have_data("after the broker was started again")?;
+    server.until_number(&format!("count(up{{job=\"{STRIMZI}\"}} == 1)"), 3)?;
+    let with_results = server.until_queries_have_data("after the broker was started again")?;
     drop(running);
     if kind.is_highwater() {
-        check_unsupported_list(&answered)?;
+        check_unsupported_list(&with_results)?;
     }
     Ok(format!(
         "{written} records counted; data for {} of Strimzi's dashboard and {} of Confluent's",
-        coverage(PLAIN, &answered),
-        coverage(RENAMED, &answered)
+        coverage(STRIMZI, &with_results),
+        coverage(CONFLUENT, &with_results)
     ))
 }
 
 /// Fails if a metric has data although `dashboards.txt` lists it as unsupported.
-fn check_unsupported_list(answered: &BTreeSet<usize>) -> Result<(), Failure> {
+fn check_unsupported_list(with_results: &BTreeSet<usize>) -> Result<(), Failure> {
     let mut listed = panel_queries()
         .enumerate()
         .filter(|(_, it)| it.unsupported_reason.is_some());
-    match listed.find(|(place, _)| answered.contains(place)) {
+    match listed.find(|(index, _)| with_results.contains(index)) {
         None => Ok(()),
         Some((_, it)) => Err(format!(
             "{} has data, but dashboards.txt lists it as unsupported",
@@ -349,16 +338,16 @@ fn check_unsupported_list(answered: &BTreeSet<usize>) -> Result<(), Failure> {
 }
 
 /// Formats how many of a dashboard's queries have data.
-fn coverage(dashboard: &str, answered: &BTreeSet<usize>) -> String {
-    let asked = panel_queries()
+fn coverage(dashboard: &str, with_results: &BTreeSet<usize>) -> String {
+    let queries = panel_queries()
         .enumerate()
         .filter(|(_, it)| it.dashboard == dashboard);
-    let places: Vec<usize> = asked.map(|(place, _)| place).collect();
-    let with_data = places
+    let indexes: Vec<usize> = queries.map(|(index, _)| index).collect();
+    let with_data = indexes
         .iter()
-        .filter(|place| answered.contains(place))
+        .filter(|index| with_results.contains(index))
         .count();
-    format!("{with_data} of {} queries", places.len())
+    format!("{with_data} of {} queries", indexes.len())
 }
 
 #[cfg(test)]
@@ -366,29 +355,18 @@ mod tests {
     use super::*;
 
     #[test]
-    // RENAME local question panel_query
     fn query_is_restricted_to_its_dashboard_job() {
-        let question = |is_rate, metric| PanelQuery {
+        let panel_query = |is_rate, metric| PanelQuery {
             dashboard: "d",
             is_rate,
             metric,
             unsupported_reason: None,
         };
-        assert_eq!(question(false, "a").expression(), "count(a{job=\"d\",})");
+        assert_eq!(panel_query(false, "a").expression(), "count(a{job=\"d\",})");
         assert_eq!(
-            question(true, "a{b!=\"\"}").expression(),
+            panel_query(true, "a{b!=\"\"}").expression(),
             "sum(rate(a{job=\"d\",b!=\"\"}[1m]))"
         );
         assert!(panel_queries().count() > 80);
     }
 }
-// RENAME all question query
-// RENAME all answered with_results
-// RENAME all place index
-// RENAME all places indexes
-// RENAME all none unsupported
-// RENAME all is_there is_registered
-// RENAME all asked queries
-// RENAME all found actual
-// RENAME all answer output
-// RENAME all folder dir

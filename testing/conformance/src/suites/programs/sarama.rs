@@ -33,7 +33,7 @@ impl Pipeline for Sarama {
         Ok(self.0.run().args(words))
     }
 
-    fn arrived(&self, fixture: &Fixture<'_>) -> Result<Vec<u64>, Failure> {
-        Ok(fixture.printed())
+    fn delivered_records(&self, fixture: &Fixture<'_>) -> Result<Vec<u64>, Failure> {
+        Ok(fixture.printed_numbers())
     }
 }

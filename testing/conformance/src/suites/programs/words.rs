@@ -8,7 +8,7 @@ use std::time::Duration;
 use super::{Fixture, InstalledProgram, OUTPUT};
 use crate::clients::Clients;
 use crate::clients::producer::PacedProducer;
-use crate::harness::brokers::Kind;
+use crate::harness::brokers::BrokerKind;
 use crate::harness::cluster::until;
 use crate::harness::process::{BackgroundProcess, Output};
 use crate::tools::{JavaProgram, KAFKA_VERSION, Missing, java_program};
@@ -33,7 +33,7 @@ pub(super) fn find(_: &Clients) -> Result<InstalledProgram, Missing> {
     }))
 }
 
-fn run(kind: &Kind, clients: &Clients, program: &JavaProgram) -> Result<String, Failure> {
+fn run(kind: &BrokerKind, clients: &Clients, program: &JavaProgram) -> Result<String, Failure> {
     let mut fixture = Fixture::new(kind, clients)?;
     let text = root().join(TEXT);
     let mut instances = Vec::new();

@@ -88,10 +88,10 @@ fn write_round(cluster: &Cluster, round: usize, committed: &[(&str, &str)]) -> R
         .collect();
     let expected: Vec<(String, String)> = latest.into_iter().collect();
     until(TIMEOUT, "the topic is compacted", || {
-        let found = consume(cluster)?;
-        match found == expected {
+        let actual = consume(cluster)?;
+        match actual == expected {
             true => Ok(Some(())),
-            false => Err(format!("found {found:?}")),
+            false => Err(format!("found {actual:?}")),
         }
     })
 }
@@ -119,4 +119,3 @@ fn consume(cluster: &Cluster) -> Result<Vec<(String, String)>, Failure> {
     records.sort();
     Ok(records)
 }
-// RENAME all found actual

@@ -9,7 +9,7 @@ use serde_json::Value;
 use super::features::Features;
 use super::{RELEASES, read, write};
 use crate::Failure;
-use crate::harness::brokers::Kind;
+use crate::harness::brokers::BrokerKind;
 use crate::harness::cluster::{Cluster, Layout, Node};
 use crate::harness::process::{Output, Run};
 use crate::report::Outcome;
@@ -17,8 +17,7 @@ use crate::tools::zookeeper;
 
 /// A recorded variant: the metadata store, and whether the node was stopped or killed.
 #[derive(Debug)]
-// RENAME State RecordedVariant
-pub struct State {
+pub struct RecordedVariant {
     /// Base name of the archive.
     pub name: &'static str,
     in_zookeeper: bool,
@@ -26,23 +25,23 @@ pub struct State {
 }
 
 /// All recorded variants.
-pub const STATES: [State; 4] = [
-    State {
+pub const STATES: [RecordedVariant; 4] = [
+    RecordedVariant {
         name: "quorum-stopped",
         in_zookeeper: false,
         killed: false,
     },
-    State {
+    RecordedVariant {
         name: "quorum-killed",
         in_zookeeper: false,
         killed: true,
     },
-    State {
+    RecordedVariant {
         name: "zookeeper-stopped",
         in_zookeeper: true,
         killed: false,
     },
-    State {
+    RecordedVariant {
         name: "zookeeper-killed",
         in_zookeeper: true,
         killed: true,
@@ -56,8 +55,7 @@ const RECORDS: usize = 500;
 const COMMITTED: usize = 200;
 const GROUP: &str = "readers";
 /// A topic with several segments and custom configs.
-// RENAME LONG LONG_TOPIC
-const LONG: &str = "long";
+const LONG_TOPIC: &str = "long";
 const LONG_RECORDS: usize = 12_000;
 /// Keeps the recorded offsets from expiring.
 const KEEP_OFFSETS: &str = "offsets.retention.minutes=2147483647";
@@ -67,14 +65,14 @@ const KEEP_OFFSETS: &str = "offsets.retention.minutes=2147483647";
 const QUERIES: [&[&str]; 10] = [
     &["group", "describe", GROUP],
     &["group", "list"],
-    &["topic", "config", LONG],
-    &["topic", "describe", LONG],
+    &["topic", "config", LONG_TOPIC],
+    &["topic", "describe", LONG_TOPIC],
     &["topic", "list"],
     &["config", "describe", "brokers"],
     &["cluster", "describe"],
     &["cluster", "health"],
     &["explain", "long-0"],
-    &["consume", LONG, "--offset", "100", "-n", "1"],
+    &["consume", LONG_TOPIC, "--offset", "100", "-n", "1"],
 ];
 const VOLATILE_FIELDS: [&str; 11] = [
     "address",
@@ -90,19 +88,19 @@ const VOLATILE_FIELDS: [&str; 11] = [
     "open_seconds",
 ];
 
-fn layout(state: &State) -> Layout {
+fn layout(state: &RecordedVariant) -> Layout {
     let layout = match state.in_zookeeper {
         true => Layout::in_zookeeper(1, 1),
         false => Layout::combined(1),
     };
-    layout.with(KEEP_OFFSETS)
+    layout.with_setting(KEEP_OFFSETS)
 }
 
 /// Returns the binary that the cluster runs.
 pub(super) fn program(cluster: &Cluster) -> Result<&Path, Failure> {
     match cluster.kind() {
-        Kind::Highwater(program) => Ok(program),
-        Kind::Kafka(_) => Err("only Highwater's own releases are recorded".to_owned()),
+        BrokerKind::Highwater(program) => Ok(program),
+        BrokerKind::Kafka(_) => Err("only Highwater's own releases are recorded".to_owned()),
     }
 }
 
@@ -127,7 +125,11 @@ pub(super) fn create_topic(
 }
 
 /// Fills a cluster of the release, stops or kills it, and saves its directories and command output.
-pub(super) fn record(kind: &Kind, state: &State, folder: &Path) -> Result<(), Failure> {
+pub(super) fn record(
+    kind: &BrokerKind,
+    state: &RecordedVariant,
+    dir: &Path,
+) -> Result<(), Failure> {
     let mut cluster = Cluster::prepare(kind, &layout(state))?;
     let features = Features::enable(&mut cluster, state.in_zookeeper)?;
     use_relative_log_dir(cluster.node(0)?)?;
@@ -135,7 +137,7 @@ pub(super) fn record(kind: &Kind, state: &State, folder: &Path) -> Result<(), Fa
     fill(&cluster)?;
     features.fill(&cluster)?;
     write(
-        &folder.join(format!("{}.txt", state.name)),
+        &dir.join(format!("{}.txt", state.name)),
         &(snapshot(&cluster)? + &features.snapshot(&cluster)?),
     )?;
     let node = cluster.node(0)?;
@@ -148,7 +150,7 @@ pub(super) fn record(kind: &Kind, state: &State, folder: &Path) -> Result<(), Fa
         cluster.zookeeper()?.kill(0);
         kept.push("zookeeper-1/data");
     }
-    let archive = folder.join(format!("{}.tar.gz", state.name));
+    let archive = dir.join(format!("{}.tar.gz", state.name));
     let run = Run::new("tar").current_dir(cluster.dir()).env("GZIP", "-9");
     run.args([
         "--sparse",
@@ -168,7 +170,7 @@ pub(super) fn record(kind: &Kind, state: &State, folder: &Path) -> Result<(), Fa
 fn use_relative_log_dir(node: &mut Node) -> Result<(), Failure> {
     let chdir = format!("--chdir={}", node.dir().display());
     node.add_wrapper(vec!["env".to_owned(), chdir]);
-    node.set("log.dirs=data")
+    node.append_setting("log.dirs=data")
 }
 
 fn fill(cluster: &Cluster) -> Result<(), Failure> {
@@ -180,12 +182,12 @@ fn fill(cluster: &Cluster) -> Result<(), Failure> {
         "segment.bytes=1048576",
         "flush.messages=1000",
     ];
-    create_topic(cluster, LONG, &settings)?;
+    create_topic(cluster, LONG_TOPIC, &settings)?;
     let long = (0..LONG_RECORDS).fold(String::new(), |mut text, number| {
         let _ = writeln!(text, "{number:0200}");
         text
     });
-    cli(cluster, &["produce", LONG], long)?;
+    cli(cluster, &["produce", LONG_TOPIC], long)?;
     let set = ["config", "set", "brokers", "log.retention.ms=1800000000"];
     cli(cluster, &set, String::new()).map(drop)
 }
@@ -234,7 +236,7 @@ fn fill_codec(cluster: &Cluster, codec: &str) -> Result<(), Failure> {
 /// Returns a summary of all records and the output of [`QUERIES`].
 fn snapshot(cluster: &Cluster) -> Result<String, Failure> {
     let mut text = String::new();
-    for topic in CODECS.iter().chain([&LONG]) {
+    for topic in CODECS.iter().chain([&LONG_TOPIC]) {
         text += &summarize_records(cluster, topic)?;
     }
     for arguments in QUERIES {
@@ -272,8 +274,8 @@ pub(super) fn query(cluster: &Cluster, arguments: &[&str]) -> Result<String, Fai
     Ok(format!("{}: {output}\n", arguments.join(" ")))
 }
 
-fn clear_volatile_fields(answer: &mut Value) {
-    match answer {
+fn clear_volatile_fields(output: &mut Value) {
+    match output {
         Value::Object(fields) => {
             for (name, value) in fields {
                 match VOLATILE_FIELDS.contains(&name.as_str()) {
@@ -294,8 +296,8 @@ fn check_superset(before: &Value, now: &Value, path: &str) -> Result<(), Failure
         (Value::Object(before), Value::Object(now)) => {
             for (name, value) in before {
                 let path = format!("{path}.{name}");
-                let found = now.get(name).ok_or_else(|| format!("{path} is missing"))?;
-                check_superset(value, found, &path)?;
+                let actual = now.get(name).ok_or_else(|| format!("{path} is missing"))?;
+                check_superset(value, actual, &path)?;
             }
             Ok(())
         }
@@ -309,21 +311,26 @@ fn check_superset(before: &Value, now: &Value, path: &str) -> Result<(), Failure
 }
 
 fn check_compatible_output(before: &str, now: &str) -> Result<(), Failure> {
-    let (Some((question, before_json)), Some((_, now_json))) =
+    let (Some((command, before_json)), Some((_, now_json))) =
         (before.split_once(": "), now.split_once(": "))
     else {
         return Err(format!("malformed line: {before}"));
     };
     let parse = |text: &str| serde_json::from_str::<Value>(text);
     match (parse(before_json), parse(now_json)) {
-        (Ok(before), Ok(now)) => check_superset(&before, &now, question),
+        (Ok(before), Ok(now)) => check_superset(&before, &now, command),
         _ if before == now => Ok(()),
         _ => Err(format!("it was {before} and is {now}")),
     }
 }
 
 /// Opens a release's data and compares the command output with the recorded output.
-pub(super) fn check(kind: &Kind, state: &State, release: &Path, name: &str) -> Outcome {
+pub(super) fn check(
+    kind: &BrokerKind,
+    state: &RecordedVariant,
+    release: &Path,
+    name: &str,
+) -> Outcome {
     if state.in_zookeeper
         && let Err(missing) = zookeeper()
     {
@@ -332,7 +339,11 @@ pub(super) fn check(kind: &Kind, state: &State, release: &Path, name: &str) -> O
     Outcome::of(name, reopen_and_compare(kind, state, release))
 }
 
-fn reopen_and_compare(kind: &Kind, state: &State, release: &Path) -> Result<(), Failure> {
+fn reopen_and_compare(
+    kind: &BrokerKind,
+    state: &RecordedVariant,
+    release: &Path,
+) -> Result<(), Failure> {
     let expected = read(&release.join(format!("{}.txt", state.name)))?;
     let mut cluster = Cluster::prepare(kind, &layout(state))?;
     if state.in_zookeeper {
@@ -350,20 +361,20 @@ fn reopen_and_compare(kind: &Kind, state: &State, release: &Path) -> Result<(), 
         false => Some(Features::enable(&mut cluster, state.in_zookeeper)?),
     };
     cluster.launch()?;
-    let mut found = snapshot(&cluster)?;
+    let mut actual = snapshot(&cluster)?;
     if let Some(features) = &features {
-        found += &features.snapshot(&cluster)?;
+        actual += &features.snapshot(&cluster)?;
     }
-    if expected.lines().count() != found.lines().count() {
+    if expected.lines().count() != actual.lines().count() {
         return Err("the recording has a different number of queries".to_owned());
     }
-    let mut answers = expected.lines().zip(found.lines());
-    answers.try_for_each(|(before, now)| check_compatible_output(before, now))?;
+    let mut line_pairs = expected.lines().zip(actual.lines());
+    line_pairs.try_for_each(|(before, now)| check_compatible_output(before, now))?;
     if features.is_some() {
         Features::resume(&cluster)?;
     }
     // The node accepts new records and shuts down cleanly.
-    cli(&cluster, &["produce", LONG], "one more\n".to_owned())?;
+    cli(&cluster, &["produce", LONG_TOPIC], "one more\n".to_owned())?;
     cluster.node(0)?.stop()
 }
 
@@ -390,8 +401,3 @@ mod tests {
         assert!(check_compatible_output("gzip: 500 records, a", "gzip: 499 records, b").is_err());
     }
 }
-// RENAME all found actual
-// RENAME all question command
-// RENAME all answers line_pairs
-// RENAME all answer output
-// RENAME all folder dir

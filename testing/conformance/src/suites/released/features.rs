@@ -18,7 +18,7 @@ impl Features {
     /// Adds the required settings to a cluster that has not started yet.
     pub(super) fn enable(cluster: &mut Cluster, in_zookeeper: bool) -> Result<Self, Failure> {
         for line in compaction::SETTINGS.iter().chain(&transactions::SETTINGS) {
-            cluster.node(0)?.set(line)?;
+            cluster.node(0)?.append_setting(line)?;
         }
         let listener = SaslListener::add(cluster, in_zookeeper)?;
         Ok(Self { listener })

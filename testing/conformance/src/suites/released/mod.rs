@@ -15,7 +15,7 @@ use std::path::{Path, PathBuf};
 
 use protocol::ErrorCode;
 
-use crate::harness::brokers::Kind;
+use crate::harness::brokers::BrokerKind;
 use crate::report::Outcome;
 use crate::{Failure, root};
 
@@ -35,33 +35,34 @@ pub fn release_dir(commit: &str) -> PathBuf {
 }
 
 /// Records a release's data and interfaces. Fails if the recording already exists.
-pub fn record(kind: &Kind, commit: &str) -> Result<(), Failure> {
-    let folder = release_dir(commit);
-    if folder.exists() {
+pub fn record(kind: &BrokerKind, commit: &str) -> Result<(), Failure> {
+    let dir = release_dir(commit);
+    if dir.exists() {
         return Err(format!(
             "{} already exists; a release is recorded only once",
-            folder.display()
+            dir.display()
         ));
     }
-    std::fs::create_dir_all(&folder).map_err(|error| error.to_string())?;
-    offered::record(kind, &folder)?;
+    std::fs::create_dir_all(&dir).map_err(|error| error.to_string())?;
+    offered::record(kind, &dir)?;
     for state in &STATES {
-        data::record(kind, state, &folder)?;
+        data::record(kind, state, &dir)?;
     }
     Ok(())
 }
 
 /// Opens every release's data with the current binary, and checks that no interface was removed.
 #[must_use]
-pub fn check(kind: &Kind) -> Vec<Outcome> {
+pub fn check(kind: &BrokerKind) -> Vec<Outcome> {
     let mut outcomes = Vec::new();
     for name in RELEASES {
         let release = release_dir(name);
-        let what = format!("released {name}: commands, flags, settings, metrics and requests");
-        outcomes.push(Outcome::of(&what, offered::check(kind, &release)));
+        let check_name =
+            format!("released {name}: commands, flags, settings, metrics and requests");
+        outcomes.push(Outcome::of(&check_name, offered::check(kind, &release)));
         for state in &STATES {
-            let what = format!("released {name}: data, {}", state.name);
-            outcomes.push(data::check(kind, state, &release, &what));
+            let check_name = format!("released {name}: data, {}", state.name);
+            outcomes.push(data::check(kind, state, &release, &check_name));
         }
     }
     outcomes
@@ -96,5 +97,3 @@ mod tests {
         assert_eq!(recorded, BTreeSet::from(RELEASES.map(release_dir)));
     }
 }
-// RENAME all what check_name
-// RENAME all folder dir

@@ -9,33 +9,33 @@ use protocol::messages::api_versions::ApiVersionsRequest;
 use super::{read, write};
 use crate::Failure;
 use crate::clients::wire::Connection;
-use crate::harness::brokers::{Broker, Kind};
+use crate::harness::brokers::{Broker, BrokerKind};
 use crate::harness::process::Run;
 
-type Source = fn(&Kind) -> Result<BTreeSet<String>, Failure>;
+type Source = fn(&BrokerKind) -> Result<BTreeSet<String>, Failure>;
 
 /// Each list's file name, the function that records its entries, and the function that finds the
 /// current entries, which may be a superset.
 const LISTS: [(&str, Source, Source); 4] = [
     ("commands.txt", commands, commands),
-    ("settings.txt", settings, named_settings),
-    ("metrics.txt", metrics, named_metrics),
+    ("settings.txt", settings, mentioned_settings),
+    ("metrics.txt", metrics, mentioned_metrics),
     ("requests.txt", requests, requests),
 ];
 
-pub(super) fn record(kind: &Kind, folder: &Path) -> Result<(), Failure> {
+pub(super) fn record(kind: &BrokerKind, dir: &Path) -> Result<(), Failure> {
     for (file, source, _) in LISTS {
         let mut text = String::new();
         for line in source(kind)? {
             let _ = writeln!(text, "{line}");
         }
-        write(&folder.join(file), &text)?;
+        write(&dir.join(file), &text)?;
     }
     Ok(())
 }
 
 /// Checks that every interface of the release still exists.
-pub(super) fn check(kind: &Kind, release: &Path) -> Result<(), Failure> {
+pub(super) fn check(kind: &BrokerKind, release: &Path) -> Result<(), Failure> {
     let mut missing = Vec::new();
     for (file, _, source) in LISTS {
         let now = source(kind)?;
@@ -53,8 +53,8 @@ pub(super) fn check(kind: &Kind, release: &Path) -> Result<(), Failure> {
     }
 }
 
-fn cli_output(kind: &Kind, arguments: &[&str]) -> Result<String, Failure> {
-    let Kind::Highwater(program) = kind else {
+fn cli_output(kind: &BrokerKind, arguments: &[&str]) -> Result<String, Failure> {
+    let BrokerKind::Highwater(program) = kind else {
         return Err("only Highwater's own releases are recorded".to_owned());
     };
     Ok(Run::new(program)
@@ -65,10 +65,10 @@ fn cli_output(kind: &Kind, arguments: &[&str]) -> Result<String, Failure> {
 }
 
 /// Returns every command and flag in the help output.
-fn commands(kind: &Kind) -> Result<BTreeSet<String>, Failure> {
-    let mut found = BTreeSet::new();
-    let mut left: Vec<Vec<String>> = vec![Vec::new()];
-    while let Some(command) = left.pop() {
+fn commands(kind: &BrokerKind) -> Result<BTreeSet<String>, Failure> {
+    let mut entries = BTreeSet::new();
+    let mut pending: Vec<Vec<String>> = vec![Vec::new()];
+    while let Some(command) = pending.pop() {
         let mut arguments: Vec<&str> = command.iter().map(String::as_str).collect();
         arguments.push("--help");
         let help = cli_output(kind, &arguments)?;
@@ -80,22 +80,22 @@ fn commands(kind: &Kind) -> Result<BTreeSet<String>, Failure> {
             } else if in_commands && line.starts_with("  ") && !line.starts_with("   ") {
                 let next = line.split_whitespace().next().unwrap_or_default();
                 if next != "help" {
-                    left.push([&command[..], &[next.to_owned()]].concat());
+                    pending.push([&command[..], &[next.to_owned()]].concat());
                 }
             } else if line.trim_start().starts_with('-') {
                 let flags = line
                     .split_whitespace()
                     .take_while(|word| word.starts_with('-'));
-                found.extend(flags.map(|flag| format!("{name} {}", flag.trim_end_matches(','))));
+                entries.extend(flags.map(|flag| format!("{name} {}", flag.trim_end_matches(','))));
             }
         }
-        found.insert(name);
+        entries.insert(name);
     }
-    Ok(found)
+    Ok(entries)
 }
 
 /// Returns the setting names in the tables and lists of `docs config`.
-fn settings(kind: &Kind) -> Result<BTreeSet<String>, Failure> {
+fn settings(kind: &BrokerKind) -> Result<BTreeSet<String>, Failure> {
     let page = cli_output(kind, &["docs", "config"])?;
     let items = page.lines().filter(|line| line.starts_with("- "));
     let mut keys = first_column(&page);
@@ -103,7 +103,7 @@ fn settings(kind: &Kind) -> Result<BTreeSet<String>, Failure> {
     Ok(keys)
 }
 
-fn metrics(kind: &Kind) -> Result<BTreeSet<String>, Failure> {
+fn metrics(kind: &BrokerKind) -> Result<BTreeSet<String>, Failure> {
     Ok(first_column(&cli_output(kind, &["docs", "metrics"])?))
 }
 
@@ -113,15 +113,13 @@ fn first_column(tables: &str) -> BTreeSet<String> {
     names.map(str::to_owned).collect()
 }
 
-// RENAME named_settings mentioned_settings
-fn named_settings(kind: &Kind) -> Result<BTreeSet<String>, Failure> {
+fn mentioned_settings(kind: &BrokerKind) -> Result<BTreeSet<String>, Failure> {
     Ok(quoted(&cli_output(kind, &["docs", "config"])?))
 }
 
 /// Returns metric names both with and without their labels, because a metric may gain labelled
 /// series in addition to the unlabelled one.
-// RENAME named_metrics mentioned_metrics
-fn named_metrics(kind: &Kind) -> Result<BTreeSet<String>, Failure> {
+fn mentioned_metrics(kind: &BrokerKind) -> Result<BTreeSet<String>, Failure> {
     let mut names = quoted(&cli_output(kind, &["docs", "metrics"])?);
     let bare: Vec<String> = names
         .iter()
@@ -141,7 +139,7 @@ fn quoted(page: &str) -> BTreeSet<String> {
 }
 
 /// Returns every API version that a broker supports.
-fn requests(kind: &Kind) -> Result<BTreeSet<String>, Failure> {
+fn requests(kind: &BrokerKind) -> Result<BTreeSet<String>, Failure> {
     let broker = Broker::start(kind.clone(), &[])?;
     let mut connection = Connection::open(&broker.bootstrap())?;
     let response = connection.call(2, &ApiVersionsRequest::default())?;
@@ -151,15 +149,12 @@ fn requests(kind: &Kind) -> Result<BTreeSet<String>, Failure> {
             response.error_code
         ));
     }
-    let mut found = BTreeMap::new();
+    let mut entries = BTreeMap::new();
     for api in &response.api_keys {
-        found.insert(api.api_key, api.min_version..=api.max_version);
+        entries.insert(api.api_key, api.min_version..=api.max_version);
     }
-    let versions = found.into_iter().flat_map(|(key, versions)| {
+    let versions = entries.into_iter().flat_map(|(key, versions)| {
         versions.map(move |version| format!("request {key} version {version}"))
     });
     Ok(versions.collect())
 }
-// RENAME all found entries
-// RENAME all left pending
-// RENAME all folder dir

@@ -19,8 +19,7 @@ use crate::harness::process::Run;
 /// Commands whose JSON output is recorded.
 pub(super) const QUERIES: [&[&str]; 3] = [&["acl", "list"], &["user", "list"], &["quota", "list"]];
 
-// RENAME MODULES SECURITY_PACKAGE
-const MODULES: &str = "org.apache.kafka.common.security";
+const SECURITY_PACKAGE: &str = "org.apache.kafka.common.security";
 /// The name, mechanism and password of each SCRAM user.
 const USERS: [(&str, &str, &str); 2] = [
     ("alice", "SCRAM-SHA-512", "alice-secret"),
@@ -62,17 +61,17 @@ impl SaslListener {
         };
         let node = cluster.node(0)?;
         node.add_listener("SASL", &address)?;
-        node.set(&format!(
+        node.append_setting(&format!(
             "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SASL:SASL_PLAINTEXT\n\
              sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256,SCRAM-SHA-512\n\
-             listener.name.sasl.plain.sasl.jaas.config={MODULES}.plain.PlainLoginModule required \
-             user_alice=\"plain-secret\";\n\
+             listener.name.sasl.plain.sasl.jaas.config={SECURITY_PACKAGE}.plain.PlainLoginModule \
+             required user_alice=\"plain-secret\";\n\
              authorizer.class.name={authorizer}\n\
              super.users=User:ANONYMOUS"
         ))?;
         let has_tokens = !in_zookeeper;
         if has_tokens {
-            node.set(&format!(
+            node.append_setting(&format!(
                 "delegation.token.secret.key=token-secret\n\
                  delegation.token.expiry.time.ms={CENTURY_MS}\n\
                  delegation.token.max.lifetime.ms={CENTURY_MS}"
@@ -159,7 +158,7 @@ impl SaslListener {
         let properties = format!(
             "security.protocol=SASL_PLAINTEXT\n\
              sasl.mechanism={mechanism}\n\
-             sasl.jaas.config={MODULES}.scram.ScramLoginModule required {options};\n"
+             sasl.jaas.config={SECURITY_PACKAGE}.scram.ScramLoginModule required {options};\n"
         );
         write(&file, &properties)?;
         let run = Run::new(program(cluster)?)

@@ -25,7 +25,7 @@ const CHURN_RECORD_INTERVAL: Duration = Duration::from_millis(30);
 /// Moves random partitions to two or three replicas in random order until the run ends.
 pub(super) fn reassign(context: &Context, mut random: Random) {
     let admin = Admin::of(context.deployment.admin.clone());
-    while context.continues_after(REASSIGNMENT_INTERVAL) {
+    while context.sleep_unless_stopping(REASSIGNMENT_INTERVAL) {
         let partition = random.choose(&context.deployment.partitions);
         let mut replicas = NODES.to_vec();
         replicas.rotate_left(random.below(NODES.len()));
@@ -36,7 +36,7 @@ pub(super) fn reassign(context: &Context, mut random: Random) {
             .reassign(partition.topic.name, &[(partition.index, &replicas)])
             .is_ok()
         {
-            context.count("reassignments");
+            context.increment_counter("reassignments");
         }
     }
 }
@@ -51,7 +51,7 @@ pub(super) fn churn(context: &Context, mut random: Random) {
     for client in &mut clients {
         client.retry_timeout = Duration::from_secs(3);
     }
-    while context.continues_after(CHURN_INTERVAL) {
+    while context.sleep_unless_stopping(CHURN_INTERVAL) {
         drop(admin.create(&CHURN.definition()));
         let Ok(view) = admin.topic(CHURN.name) else {
             continue;
@@ -65,7 +65,7 @@ pub(super) fn churn(context: &Context, mut random: Random) {
             ));
         }
         if admin.delete(CHURN.name).is_ok() {
-            context.count("topic deletions");
+            context.increment_counter("topic deletions");
         }
     }
 }
@@ -78,7 +78,7 @@ fn write_and_verify(
 ) -> Result<(), Error> {
     let value = Bytes::from(format!("{:?}", partition.topic_id));
     let (mut keys, mut last_offset) = (Vec::new(), 0);
-    while keys.len() < CHURN_RECORDS && context.continues_after(CHURN_RECORD_INTERVAL) {
+    while keys.len() < CHURN_RECORDS && context.sleep_unless_stopping(CHURN_RECORD_INTERVAL) {
         let key = Bytes::from(format!("{:x}", random.next()));
         let mut batch = BatchBuilder::new(Offset(0));
         batch.append(Timestamp(now_ms()), Some(&key), Some(&value), &[]);
@@ -106,7 +106,7 @@ fn write_and_verify(
         {
             context.fail(format!("{partition} lost the acknowledged key {key:?}"));
         }
-        context.count("recreated topics verified");
+        context.increment_counter("recreated topics verified");
     }
     Ok(())
 }

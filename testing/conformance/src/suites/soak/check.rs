@@ -35,19 +35,19 @@ pub(super) fn violations(
         let invalid = log
             .records
             .iter()
-            .filter_map(|record| observe(&mut history, log, record).err());
+            .filter_map(|record| check_visible_record(&mut history, log, record).err());
         violations.extend(summarize(log, invalid.collect()));
     }
     // The live consumer may legitimately miss tombstones that compaction removed.
     let complete = live.iter().filter(|log| !log.partition.topic.is_compacted);
     for log in complete.chain(tracked()) {
-        violations.extend(summarize(log, missing(&history, log)));
+        violations.extend(summarize(log, find_lost_records(&history, log)));
     }
     for (index, log) in replicas.iter().enumerate() {
         let others = replicas[index + 1..]
             .iter()
             .filter(|other| other.partition == log.partition);
-        violations.extend(others.filter_map(|other| disagreement(log, other)));
+        violations.extend(others.filter_map(|other| find_disagreement(log, other)));
     }
     violations.extend(
         offsets
@@ -69,8 +69,7 @@ fn summarize(log: &Log, problems: Vec<String>) -> Option<String> {
 
 /// Checks that a record may be visible. A visible record proves that its operation was committed,
 /// so the rest of that operation must be visible too.
-// RENAME observe check_visible_record
-fn observe(history: &mut History, log: &Log, record: &Record) -> Result<(), String> {
+fn check_visible_record(history: &mut History, log: &Log, record: &Record) -> Result<(), String> {
     let offset = record.offset;
     let write = record
         .write
@@ -99,8 +98,7 @@ fn observe(history: &mut History, log: &Log, record: &Record) -> Result<(), Stri
 }
 
 /// Describes each committed record that is absent although no cleanup policy allows that.
-// RENAME missing find_lost_records
-fn missing(history: &History, log: &Log) -> Vec<String> {
+fn find_lost_records(history: &History, log: &Log) -> Vec<String> {
     let topic = log.partition.topic;
     let writes = || {
         history
@@ -156,8 +154,7 @@ fn missing(history: &History, log: &Log) -> Vec<String> {
 /// Describes the first difference between two reads of a partition, in the range that both cover.
 ///
 /// Replicas compact independently, so a compacted topic is compared by each key's latest value.
-// RENAME disagreement find_disagreement
-pub(super) fn disagreement(one: &Log, other: &Log) -> Option<String> {
+pub(super) fn find_disagreement(one: &Log, other: &Log) -> Option<String> {
     let topic = one.partition.topic;
     let start = if topic.has_retention {
         one.start.max(other.start)
@@ -210,13 +207,13 @@ pub(super) fn disagreement(one: &Log, other: &Log) -> Option<String> {
 /// Checks that a committed offset belongs to the last committed operation, or to a
 /// non-transactional commit with an unknown outcome. A transaction whose outcome is still unknown
 /// has no visible records, so its offset must not be visible either.
-fn check_offset(history: &History, found: &CommittedOffset) -> Option<String> {
+fn check_offset(history: &History, committed: &CommittedOffset) -> Option<String> {
     let CommittedOffset {
         node,
         group,
         partition,
         offset,
-    } = found;
+    } = committed;
     let operations = history.commits.get(&(group.clone(), *partition))?;
     let last = operations
         .iter()
@@ -240,4 +237,3 @@ fn check_offset(history: &History, found: &CommittedOffset) -> Option<String> {
 
 #[cfg(test)]
 mod tests;
-// RENAME all found committed

@@ -22,8 +22,7 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 const RETRY_BACKOFF: Duration = Duration::from_millis(50);
 
 /// Errors that no fault of the soak test can justify.
-// RENAME FORBIDDEN FORBIDDEN_ERRORS
-const FORBIDDEN: [ErrorCode; 7] = [
+const FORBIDDEN_ERRORS: [ErrorCode; 7] = [
     ErrorCode::SaslAuthenticationFailed,
     ErrorCode::TopicAuthorizationFailed,
     ErrorCode::GroupAuthorizationFailed,
@@ -61,8 +60,7 @@ impl fmt::Display for Error {
 }
 
 /// Converts an error code to a result.
-// RENAME check check_error_code
-pub(super) fn check(code: i16) -> Result<(), Error> {
+pub(super) fn check_error_code(code: i16) -> Result<(), Error> {
     match ErrorCode::from_code(code).unwrap_or(ErrorCode::UnknownServerError) {
         ErrorCode::None => Ok(()),
         code => Err(Error::Rejected(code)),
@@ -139,12 +137,13 @@ impl<'a> Client<'a> {
             };
             self.routes.remove(route);
             if let Error::Rejected(code) = error {
-                if FORBIDDEN.contains(&code) {
+                if FORBIDDEN_ERRORS.contains(&code) {
                     self.context
                         .fail(format!("{} to {route:?} failed with {error}", R::NAME));
                 }
                 if !code.is_retriable() && code != ErrorCode::ConcurrentTransactions {
-                    self.context.count(&format!("{} errors {error}", R::NAME));
+                    self.context
+                        .increment_counter(&format!("{} errors {error}", R::NAME));
                     return Err(error);
                 }
             }
@@ -198,13 +197,14 @@ impl<'a> Client<'a> {
             ..MetadataRequest::default()
         };
         let topic = single(self.send(bootstrap, 12, &request)?.topics)?;
-        check(topic.error_code)?;
+        check_error_code(topic.error_code)?;
         let mut partitions = topic.partitions.iter();
-        let found = partitions
-            .find(|found| found.partition_index == partition.index && found.leader_id >= 0);
-        found
-            .filter(|found| self.leader_epochs.accept(partition, found.leader_epoch))
-            .map(|found| found.leader_id)
+        let metadata = partitions.find(|metadata| {
+            metadata.partition_index == partition.index && metadata.leader_id >= 0
+        });
+        metadata
+            .filter(|metadata| self.leader_epochs.accept(partition, metadata.leader_epoch))
+            .map(|metadata| metadata.leader_id)
             .ok_or(Error::Rejected(ErrorCode::LeaderNotAvailable))
     }
 
@@ -215,7 +215,7 @@ impl<'a> Client<'a> {
             ..FindCoordinatorRequest::default()
         };
         let coordinator = single(self.send(bootstrap, 4, &request)?.coordinators)?;
-        check(coordinator.error_code).map(|()| coordinator.node_id)
+        check_error_code(coordinator.error_code).map(|()| coordinator.node_id)
     }
 }
 
@@ -238,7 +238,7 @@ fn connect(context: &Context, node: i32, user: Option<&str>) -> Result<Connectio
         let handshake = SaslHandshakeRequest {
             mechanism: Text::from("PLAIN"),
         };
-        check(
+        check_error_code(
             connection
                 .call(1, &handshake)
                 .map_err(Error::NoResponse)?
@@ -247,7 +247,7 @@ fn connect(context: &Context, node: i32, user: Option<&str>) -> Result<Connectio
         let authenticate = SaslAuthenticateRequest {
             auth_bytes: format!("\0{user}\0{user}-secret").into(),
         };
-        check(
+        check_error_code(
             connection
                 .call(1, &authenticate)
                 .map_err(Error::NoResponse)?
@@ -274,4 +274,3 @@ mod tests {
         assert!(epochs.accept(partitions[1], 13));
     }
 }
-// RENAME all found metadata

@@ -35,11 +35,11 @@ pub(super) fn inject(
 ) -> Result<(), Failure> {
     let started = Instant::now();
     loop {
-        let calm = Duration::from_millis(4_000 + random.next() % 6_000);
-        watch(
+        let quiet_period = Duration::from_millis(4_000 + random.next() % 6_000);
+        monitor_nodes(
             cluster,
             context,
-            calm.min(duration.saturating_sub(started.elapsed())),
+            quiet_period.min(duration.saturating_sub(started.elapsed())),
         )?;
         if started.elapsed() >= duration {
             return Ok(());
@@ -64,7 +64,7 @@ pub(super) fn inject(
                 Fault::Stop => node.stop()?,
             }
         }
-        watch(cluster, context, outage)?;
+        monitor_nodes(cluster, context, outage)?;
         for id in &nodes {
             match fault {
                 Fault::Pause => cluster.node(*id)?.resume()?,
@@ -74,12 +74,15 @@ pub(super) fn inject(
         for id in &nodes {
             cluster.node(*id)?.wait_until_up()?;
         }
-        context.count("faults");
+        context.increment_counter("faults");
     }
 }
 
-// RENAME watch monitor_nodes
-fn watch(cluster: &mut Cluster, context: &Context, duration: Duration) -> Result<(), Failure> {
+fn monitor_nodes(
+    cluster: &mut Cluster,
+    context: &Context,
+    duration: Duration,
+) -> Result<(), Failure> {
     throughout(duration, || match context.has_failed() {
         true => Err("the run stopped early".to_owned()),
         false => check_alive(cluster),
@@ -110,4 +113,3 @@ pub(super) fn logged_failures(cluster: &mut Cluster) -> Result<Vec<String>, Fail
     }
     Ok(failures)
 }
-// RENAME all calm quiet_period

@@ -12,7 +12,7 @@ use protocol::messages::offset_commit::{
 use protocol::messages::offset_fetch::{OffsetFetchRequest, OffsetFetchRequestTopic};
 use protocol::messages::sync_group::SyncGroupRequest;
 
-use super::client::{Client, Error, Route, check, single};
+use super::client::{Client, Error, Route, check_error_code, single};
 use super::history::Outcome;
 use super::security::CONSUMER;
 use super::topics::LEDGER;
@@ -30,8 +30,7 @@ struct Member<'a> {
 
 /// Runs a group member until the run ends. It commits offsets for one partition of the `LEDGER`
 /// topic, and sometimes starts a rebalance.
-// RENAME member run_member
-pub(super) fn member(context: &Context, partition: i32, mut random: Random) {
+pub(super) fn run_member(context: &Context, partition: i32, mut random: Random) {
     let mut member = Member {
         client: Client::new(context, Some(CONSUMER)),
         route: Route::Group(GROUP.to_owned()),
@@ -39,14 +38,14 @@ pub(super) fn member(context: &Context, partition: i32, mut random: Random) {
         generation: -1,
     };
     let mut is_joined = false;
-    while context.continues_after(COMMIT_INTERVAL) {
+    while context.sleep_unless_stopping(COMMIT_INTERVAL) {
         let result = match is_joined && !random.percent(3) {
             true => member
                 .heartbeat()
                 .and_then(|()| member.commit(context, partition)),
             false => member
                 .join(&mut random)
-                .map(|()| context.count("group joins")),
+                .map(|()| context.increment_counter("group joins")),
         };
         is_joined = result.is_ok();
         if result == Err(Error::Rejected(ErrorCode::UnknownMemberId)) {
@@ -71,7 +70,8 @@ impl Member<'_> {
             ..JoinGroupRequest::default()
         };
         (self.id, self.generation) = self.client.call(&self.route, 3, &request, |response| {
-            check(response.error_code).map(|()| (response.member_id, response.generation_id))
+            check_error_code(response.error_code)
+                .map(|()| (response.member_id, response.generation_id))
         })?;
         let request = SyncGroupRequest {
             group_id: Text::from(GROUP),
@@ -80,7 +80,7 @@ impl Member<'_> {
             ..SyncGroupRequest::default()
         };
         self.client.call(&self.route, 3, &request, |response| {
-            check(response.error_code)
+            check_error_code(response.error_code)
         })
     }
 
@@ -92,7 +92,7 @@ impl Member<'_> {
             ..HeartbeatRequest::default()
         };
         self.client.call(&self.route, 3, &request, |response| {
-            check(response.error_code)
+            check_error_code(response.error_code)
         })
     }
 
@@ -116,13 +116,13 @@ impl Member<'_> {
         };
         let lost_before = self.client.lost_responses;
         self.client.call(&self.route, 8, &request, |response| {
-            check(single(single(response.topics)?.partitions)?.error_code)
+            check_error_code(single(single(response.topics)?.partitions)?.error_code)
         })?;
         // A timed-out attempt may still arrive and overwrite a later commit, so in that case the
         // outcome stays unknown.
         if self.client.lost_responses == lost_before {
             context.history().outcomes[operation] = Outcome::Committed;
-            context.count("offset commits");
+            context.increment_counter("offset commits");
         }
         Ok(())
     }
@@ -145,8 +145,8 @@ pub(super) fn committed_offset(
         ..OffsetFetchRequest::default()
     };
     client.call(route, 7, &request, |response| {
-        check(response.error_code)?;
+        check_error_code(response.error_code)?;
         let result = single(single(response.topics)?.partitions)?;
-        check(result.error_code).map(|()| result.committed_offset)
+        check_error_code(result.error_code).map(|()| result.committed_offset)
     })
 }

@@ -25,21 +25,20 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use crate::Failure;
-use crate::harness::brokers::Kind;
+use crate::harness::brokers::BrokerKind;
 use crate::harness::cluster::{Cluster, Store};
 use crate::suites::differential::random::Random;
 use history::History;
 use producer::Mode;
 use reader::Log;
 use setup::Deployment;
-use topics::{EVENTS, LEDGER, TABLE, WINDOW, select};
+use topics::{EVENTS, LEDGER, TABLE, WINDOW, partitions_of};
 
 const NODES: [i32; 3] = [0, 1, 2];
 /// Timeout for every condition. It is generous so that the test passes on an overloaded machine.
 const TIMEOUT: Duration = Duration::from_secs(240);
 /// Counters that must not be zero: a run without these operations has not tested them.
-// RENAME REQUIRED REQUIRED_COUNTERS
-const REQUIRED: [&str; 6] = [
+const REQUIRED_COUNTERS: [&str; 6] = [
     "idempotent writes",
     "v1 transactions committed",
     "offset commits",
@@ -74,8 +73,7 @@ impl Context {
         lock(&self.history)
     }
 
-    // RENAME count increment_counter
-    fn count(&self, event: &str) {
+    fn increment_counter(&self, event: &str) {
         *lock(&self.counters).entry(event.to_owned()).or_default() += 1;
     }
 
@@ -90,8 +88,7 @@ impl Context {
     }
 
     /// Sleeps for `pause` and returns true, or returns false as soon as the workloads must stop.
-    // RENAME continues_after sleep_unless_stopping
-    fn continues_after(&self, pause: Duration) -> bool {
+    fn sleep_unless_stopping(&self, pause: Duration) -> bool {
         let end = Instant::now() + pause;
         while !self.is_stopping.load(Ordering::Relaxed) {
             let remaining = end.saturating_duration_since(Instant::now());
@@ -118,7 +115,7 @@ fn now_ms() -> i64 {
 /// # Errors
 /// A record is lost, duplicated or wrongly visible, replicas differ, a node exits, or the cluster
 /// does not recover. The directories and logs of the nodes are kept in that case.
-pub fn run(kind: &Kind, options: Options) -> Result<(), Failure> {
+pub fn run(kind: &BrokerKind, options: Options) -> Result<(), Failure> {
     let Options {
         duration,
         store,
@@ -129,21 +126,21 @@ pub fn run(kind: &Kind, options: Options) -> Result<(), Failure> {
         duration.as_secs()
     );
     let mut cluster = setup::prepare(kind, store)?;
-    let mut failures = exercise(&mut cluster, options).unwrap_or_else(|failure| vec![failure]);
+    let mut failures =
+        run_load_and_checks(&mut cluster, options).unwrap_or_else(|failure| vec![failure]);
     failures.extend(faults::logged_failures(&mut cluster)?);
     if failures.is_empty() {
         return Ok(());
     }
-    let folder = cluster.keep();
+    let dir = cluster.keep();
     Err(format!(
-        "the soak test failed with seed {seed}; its data and logs are in {folder}\n{}",
+        "the soak test failed with seed {seed}; its data and logs are in {dir}\n{}",
         failures.join("\n")
     ))
 }
 
 /// Starts the cluster, runs the load and the checks, and returns all failures.
-// RENAME exercise run_load_and_checks
-fn exercise(cluster: &mut Cluster, options: Options) -> Result<Vec<Failure>, Failure> {
+fn run_load_and_checks(cluster: &mut Cluster, options: Options) -> Result<Vec<Failure>, Failure> {
     let context = Context {
         deployment: setup::start(cluster)?,
         history: Mutex::default(),
@@ -177,7 +174,7 @@ fn exercise(cluster: &mut Cluster, options: Options) -> Result<Vec<Failure>, Fai
             .deployment
             .has_transactions_v2
             .then_some("v2 transactions committed");
-        let absent = REQUIRED
+        let absent = REQUIRED_COUNTERS
             .into_iter()
             .chain(v2)
             .filter(|event| !counters.contains_key(*event));
@@ -193,12 +190,12 @@ fn run_workloads(cluster: &mut Cluster, context: &Context, options: Options) -> 
     let fault_random = Random::new(seeds.next());
     std::thread::scope(|scope| {
         // One producer per partition, so that an unavailable partition does not stall the others.
-        for partition in select(
+        for partition in partitions_of(
             &context.deployment.partitions,
             &[LEDGER, TABLE, EVENTS, WINDOW],
         ) {
             let random = Random::new(seeds.next());
-            scope.spawn(move || writers::idempotent(context, partition, random));
+            scope.spawn(move || writers::run_idempotent_producer(context, partition, random));
         }
         let mut spawn = |workload: fn(&Context, Random)| {
             let random = Random::new(seeds.next());
@@ -206,8 +203,8 @@ fn run_workloads(cluster: &mut Cluster, context: &Context, options: Options) -> 
         };
         spawn(writers::long_transactions);
         spawn(|context, random| writers::short_transactions(context, Mode::TransactionsV1, random));
-        spawn(|context, random| groups::member(context, 0, random));
-        spawn(|context, random| groups::member(context, 1, random));
+        spawn(|context, random| groups::run_member(context, 0, random));
+        spawn(|context, random| groups::run_member(context, 1, random));
         spawn(administration::reassign);
         spawn(administration::churn);
         if context.deployment.has_transactions_v2 {
@@ -227,4 +224,3 @@ fn run_workloads(cluster: &mut Cluster, context: &Context, options: Options) -> 
             .unwrap_or_else(|panic| std::panic::resume_unwind(panic))
     })
 }
-// RENAME all folder dir

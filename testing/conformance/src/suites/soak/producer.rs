@@ -17,7 +17,7 @@ use protocol::messages::txn_offset_commit::{
 use records::BatchBuilder;
 use types::{Offset, ProducerEpoch, ProducerId, Timestamp};
 
-use super::client::{Client, Error, Route, check, single};
+use super::client::{Client, Error, Route, check_error_code, single};
 use super::history::Write;
 use super::security::PRODUCER;
 use super::topics::{LEDGER, Partition, RETENTION_MS};
@@ -87,7 +87,8 @@ impl<'a> Producer<'a> {
         (self.id, self.epoch) = self
             .client
             .call(&self.coordinator(), 4, &request, |response| {
-                check(response.error_code).map(|()| (response.producer_id, response.producer_epoch))
+                check_error_code(response.error_code)
+                    .map(|()| (response.producer_id, response.producer_epoch))
             })?;
         self.sequences.clear();
         Ok(())
@@ -169,7 +170,7 @@ impl<'a> Producer<'a> {
         self.client
             .call(&self.coordinator(), 3, &request, |response| {
                 let topic = single(response.results_by_topic_v3_and_below)?;
-                check(single(topic.results_by_partition)?.partition_error_code)
+                check_error_code(single(topic.results_by_partition)?.partition_error_code)
             })
     }
 
@@ -186,7 +187,7 @@ impl<'a> Producer<'a> {
             };
             self.client
                 .call(&self.coordinator(), 3, &request, |response| {
-                    check(response.error_code)
+                    check_error_code(response.error_code)
                 })?;
         }
         self.context
@@ -213,7 +214,7 @@ impl<'a> Producer<'a> {
             &route,
             self.transaction_api_version(),
             &request,
-            |response| check(single(single(response.topics)?.partitions)?.error_code),
+            |response| check_error_code(single(single(response.topics)?.partitions)?.error_code),
         )
     }
 
@@ -230,7 +231,8 @@ impl<'a> Producer<'a> {
             self.transaction_api_version(),
             &request,
             |response| {
-                check(response.error_code).map(|()| (response.producer_id, response.producer_epoch))
+                check_error_code(response.error_code)
+                    .map(|()| (response.producer_id, response.producer_epoch))
             },
         )?;
         if self.mode == Mode::TransactionsV2 {
@@ -273,6 +275,6 @@ pub(super) fn produce(
     };
     client.call(&Route::Leader(partition), version, &request, |response| {
         let result = single(single(response.responses)?.partition_responses)?;
-        check(result.error_code).map(|()| result.base_offset)
+        check_error_code(result.error_code).map(|()| result.base_offset)
     })
 }

@@ -12,9 +12,9 @@ use protocol::messages::list_offsets::{
 };
 use records::{Batch, ControlRecordType};
 
-use super::client::{Client, Error, Route, check, single};
+use super::client::{Client, Error, Route, check_error_code, single};
 use super::security::CONSUMER;
-use super::topics::{Partition, TRACKED, select};
+use super::topics::{Partition, TRACKED, partitions_of};
 use super::{Context, now_ms};
 
 const FETCH_BYTES_MAX: i32 = 1 << 20;
@@ -70,7 +70,9 @@ impl Log {
                 Ok(last_stable_offset) if self.position >= last_stable_offset => return Ok(()),
                 Ok(_) => {}
                 Err(Error::Rejected(ErrorCode::OffsetOutOfRange)) => {
-                    self.start = self.start.max(earliest(client, route, self.partition)?);
+                    self.start =
+                        self.start
+                            .max(fetch_earliest_offset(client, route, self.partition)?);
                     self.position = self.position.max(self.start);
                     self.read_at_ms = now_ms();
                 }
@@ -102,9 +104,9 @@ impl Log {
             ..FetchRequest::default()
         };
         let (stable, next) = client.call(route, 13, &request, |response| {
-            check(response.error_code)?;
+            check_error_code(response.error_code)?;
             let data = single(single(response.responses)?.partitions)?;
-            check(data.error_code)?;
+            check_error_code(data.error_code)?;
             let mut next = Self::new(self.partition, String::new());
             let stable = data.last_stable_offset;
             (next.position, next.start, next.high_watermark) =
@@ -160,8 +162,11 @@ impl Log {
     }
 }
 
-// RENAME earliest fetch_earliest_offset
-fn earliest(client: &mut Client<'_>, route: &Route, partition: Partition) -> Result<i64, Error> {
+fn fetch_earliest_offset(
+    client: &mut Client<'_>,
+    route: &Route,
+    partition: Partition,
+) -> Result<i64, Error> {
     let request = ListOffsetsRequest {
         replica_id: -1,
         topics: vec![ListOffsetsTopic {
@@ -176,7 +181,7 @@ fn earliest(client: &mut Client<'_>, route: &Route, partition: Partition) -> Res
     };
     client.call(route, 7, &request, |response| {
         let result = single(single(response.topics)?.partitions)?;
-        check(result.error_code).map(|()| result.offset)
+        check_error_code(result.error_code).map(|()| result.offset)
     })
 }
 
@@ -184,14 +189,14 @@ fn earliest(client: &mut Client<'_>, route: &Route, partition: Partition) -> Res
 pub(super) fn follow(context: &Context) -> Vec<Log> {
     let mut client = Client::new(context, Some(CONSUMER));
     client.retry_timeout = Duration::ZERO;
-    let partitions = select(&context.deployment.partitions, &TRACKED).into_iter();
+    let partitions = partitions_of(&context.deployment.partitions, &TRACKED).into_iter();
     let mut logs: Vec<_> = partitions
         .map(|partition| Log::new(partition, "the live consumer".to_owned()))
         .collect();
-    while context.continues_after(POLL_INTERVAL) {
+    while context.sleep_unless_stopping(POLL_INTERVAL) {
         for log in logs
             .iter_mut()
-            .take_while(|_| context.continues_after(Duration::ZERO))
+            .take_while(|_| context.sleep_unless_stopping(Duration::ZERO))
         {
             // The next round continues from the same position.
             drop(log.catch_up(&mut client, &Route::Leader(log.partition)));

@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
-use super::check::{CommittedOffset, disagreement};
+use super::check::{CommittedOffset, find_disagreement};
 use super::client::{Client, Route};
 use super::faults::check_alive;
 use super::groups::committed_offset;
 use super::reader::Log;
-use super::topics::{INTERNAL, Partition, TRACKED, select};
+use super::topics::{INTERNAL, Partition, TRACKED, partitions_of};
 use super::{Context, NODES, TIMEOUT};
 use crate::Failure;
 use crate::harness::cluster::{Admin, Cluster, until};
@@ -35,8 +35,8 @@ pub(super) fn read_all(cluster: &mut Cluster, context: &Context) -> Result<Final
             lead,
         )?;
         for partition in &context.deployment.partitions {
-            let what = format!("{partition} is read to its end from node {node}");
-            state.logs.push(retry(cluster, &what, lead, || {
+            let condition = format!("{partition} is read to its end from node {node}");
+            state.logs.push(retry(cluster, &condition, lead, || {
                 read_stable(&mut client, context, *partition, node)
             })?);
         }
@@ -65,11 +65,11 @@ pub(super) fn read_all(cluster: &mut Cluster, context: &Context) -> Result<Final
 /// lose its leaderships at any time, so `restore` runs after each failed attempt.
 fn retry<T>(
     cluster: &mut Cluster,
-    what: &str,
+    condition: &str,
     restore: impl Fn() -> Result<(), Failure>,
     mut attempt: impl FnMut() -> Result<T, Failure>,
 ) -> Result<T, Failure> {
-    until(TIMEOUT, what, || {
+    until(TIMEOUT, condition, || {
         if let Err(exited) = check_alive(cluster) {
             return Ok(Some(Err(exited)));
         }
@@ -89,7 +89,7 @@ fn move_leaders(admin: &Admin, context: &Context, node: i32) -> Result<(), Failu
     let mut result = Ok(());
     for topic in TRACKED.into_iter().chain(INTERNAL) {
         let views = admin.topic(topic.name)?.partitions;
-        for (partition, view) in select(&context.deployment.partitions, &[topic])
+        for (partition, view) in partitions_of(&context.deployment.partitions, &[topic])
             .iter()
             .zip(views)
         {
@@ -129,6 +129,5 @@ fn read_stable(
         Ok(log)
     };
     let (first, second) = (read()?, read()?);
-    disagreement(&first, &second).map_or(Ok(first), Err)
+    find_disagreement(&first, &second).map_or(Ok(first), Err)
 }
-// RENAME all what condition

@@ -14,8 +14,8 @@ pub(super) const PRODUCER: &str = "producer";
 pub(super) const CONSUMER: &str = "consumer";
 
 /// Writes a certificate to `dir`. Returns the node settings and the clients' TLS configuration.
-pub(super) fn prepare(folder: &Path) -> Result<(String, Arc<ClientConfig>), Failure> {
-    let (tls, certificate) = create_certificate(folder, vec!["127.0.0.1".to_owned()])?;
+pub(super) fn prepare(dir: &Path) -> Result<(String, Arc<ClientConfig>), Failure> {
+    let (tls, certificate) = create_certificate(dir, vec!["127.0.0.1".to_owned()])?;
     let settings = format!(
         "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:SASL_SSL,SASL:SASL_SSL\n\
          inter.broker.listener.name=SASL\n\
@@ -38,4 +38,3 @@ fn client_config(trusted: &rcgen::Certificate) -> Result<ClientConfig, rustls::E
         .with_root_certificates(roots)
         .with_no_client_auth())
 }
-// RENAME all folder dir

@@ -14,7 +14,7 @@ use super::{NODES, Store, TIMEOUT, audit};
 use crate::Failure;
 use crate::clients::transactor;
 use crate::clients::wire::Connection;
-use crate::harness::brokers::{Kind, free_address};
+use crate::harness::brokers::{BrokerKind, free_address};
 use crate::harness::cluster::{Cluster, Layout, until};
 
 /// Background intervals and delays that are set to 1, the smallest value that keeps them periodic.
@@ -87,7 +87,7 @@ pub(super) struct Deployment {
 }
 
 /// Creates the directories of the cluster without starting its nodes.
-pub(super) fn prepare(kind: &Kind, store: Store) -> Result<Cluster, Failure> {
+pub(super) fn prepare(kind: &BrokerKind, store: Store) -> Result<Cluster, Failure> {
     let (mut layout, authorizer) = match store {
         Store::Quorum => (
             Layout::combined(NODES.len()),
@@ -130,9 +130,9 @@ pub(super) fn start(cluster: &mut Cluster) -> Result<Deployment, Failure> {
     for id in NODES {
         let (node, address) = (cluster.node(id)?, free_address()?.to_string());
         node.add_listener("SASL", &address)?;
-        node.set(&settings)?;
+        node.append_setting(&settings)?;
         let audit_log = node.dir().join(audit::FILE);
-        node.set(&format!("highwater.audit.log={}", audit_log.display()))?;
+        node.append_setting(&format!("highwater.audit.log={}", audit_log.display()))?;
         deployment.sasl.push(address);
         deployment.admin.push(node.bootstrap());
     }
@@ -145,7 +145,7 @@ pub(super) fn start(cluster: &mut Cluster) -> Result<Deployment, Failure> {
         cluster.node(id)?.kill();
         cluster
             .node(id)?
-            .set("allow.everyone.if.no.acl.found=false")?;
+            .append_setting("allow.everyone.if.no.acl.found=false")?;
     }
     cluster.launch()?;
     let versions = until(TIMEOUT, "a broker reports its features", || {
@@ -169,7 +169,7 @@ fn create_topics(cluster: &Cluster, address: &str) -> Result<Vec<Partition>, Fai
     // Looking up a coordinator creates its internal topic.
     until(TIMEOUT, "both coordinators are available", || {
         admin.coordinator("soak")?;
-        Ok(transactor::coordinator(address, "soak")?.ok())
+        Ok(transactor::find_coordinator(address, "soak")?.ok())
     })?;
     let mut partitions = Vec::new();
     for topic in TRACKED.into_iter().chain(INTERNAL) {

@@ -72,7 +72,7 @@ impl Topic {
             (false, false) => ("delete", "10000"),
         };
         let retention_ms = if self.has_retention { RETENTION_MS } else { -1 };
-        NewTopic::spread(self.name, self.partitions, 3)
+        NewTopic::auto_assigned(self.name, self.partitions, 3)
             .with("cleanup.policy", policy)
             .with("segment.ms", segment_ms)
             .with("retention.ms", &retention_ms.to_string())
@@ -104,8 +104,7 @@ impl fmt::Display for Partition {
 }
 
 /// Returns the partitions that belong to one of `topics`.
-// RENAME select partitions_of
-pub(super) fn select(partitions: &[Partition], topics: &[Topic]) -> Vec<Partition> {
+pub(super) fn partitions_of(partitions: &[Partition], topics: &[Topic]) -> Vec<Partition> {
     let selected = partitions
         .iter()
         .filter(|partition| topics.contains(&partition.topic));

@@ -8,7 +8,7 @@ use protocol::ErrorCode;
 use super::client::Error;
 use super::history::Outcome;
 use super::producer::{Mode, Producer};
-use super::topics::{EVENTS, LEDGER, LONG, Partition, TABLE, WINDOW, select};
+use super::topics::{EVENTS, LEDGER, LONG, Partition, TABLE, WINDOW, partitions_of};
 use super::{Context, Random};
 use crate::clients::transactor::TransactionResult;
 
@@ -41,11 +41,10 @@ fn send_random(
 }
 
 /// Writes records to one partition, outside of transactions, until the run ends.
-// RENAME idempotent run_idempotent_producer
-pub(super) fn idempotent(context: &Context, partition: Partition, mut random: Random) {
+pub(super) fn run_idempotent_producer(context: &Context, partition: Partition, mut random: Random) {
     let mut producer = Producer::new(context, "idempotent", Mode::Idempotent);
     let mut is_initialized = false;
-    while context.continues_after(BATCH_INTERVAL) {
+    while context.sleep_unless_stopping(BATCH_INTERVAL) {
         if !is_initialized {
             is_initialized = producer.init().is_ok();
             continue;
@@ -54,7 +53,7 @@ pub(super) fn idempotent(context: &Context, partition: Partition, mut random: Ra
         match send_random(&mut producer, operation, partition, &mut random) {
             Ok(()) => {
                 context.history().outcomes[operation] = Outcome::Committed;
-                context.count("idempotent writes");
+                context.increment_counter("idempotent writes");
             }
             Err(Error::Rejected(ErrorCode::OutOfOrderSequenceNumber)) => {
                 context.fail(format!(
@@ -68,8 +67,8 @@ pub(super) fn idempotent(context: &Context, partition: Partition, mut random: Ra
 
 /// Runs transactions over all kinds of topics and a group's offsets until the run ends.
 pub(super) fn short_transactions(context: &Context, mode: Mode, mut random: Random) {
-    let ledger = select(&context.deployment.partitions, &[LEDGER]);
-    let others = select(&context.deployment.partitions, &[TABLE, EVENTS, WINDOW]);
+    let ledger = partitions_of(&context.deployment.partitions, &[LEDGER]);
+    let others = partitions_of(&context.deployment.partitions, &[TABLE, EVENTS, WINDOW]);
     let name = if mode == Mode::TransactionsV2 {
         "v2"
     } else {
@@ -93,7 +92,7 @@ pub(super) fn short_transactions(context: &Context, mode: Mode, mut random: Rand
 
 /// Runs transactions that write to every partition of a topic before and after a long pause.
 pub(super) fn long_transactions(context: &Context, mut random: Random) {
-    let partitions = select(&context.deployment.partitions, &[LONG]);
+    let partitions = partitions_of(&context.deployment.partitions, &[LONG]);
     run_transactions(
         context,
         "long",
@@ -103,7 +102,7 @@ pub(super) fn long_transactions(context: &Context, mut random: Random) {
                 for partition in &partitions {
                     send_random(producer, operation, *partition, &mut random)?;
                 }
-                context.continues_after(pause);
+                context.sleep_unless_stopping(pause);
             }
             Ok(Ending::Commit)
         },
@@ -127,7 +126,7 @@ fn run_transactions(
 ) {
     let mut producer = Producer::new(context, name, mode);
     let mut is_initialized = false;
-    while context.continues_after(TRANSACTION_INTERVAL) {
+    while context.sleep_unless_stopping(TRANSACTION_INTERVAL) {
         if !is_initialized {
             is_initialized = producer.init().is_ok();
             continue;
@@ -142,11 +141,11 @@ fn run_transactions(
                     false => (Outcome::Unknown, "with unknown outcome"),
                 };
                 context.history().outcomes[operation] = outcome;
-                context.count(&format!("{name} transactions {label}"));
+                context.increment_counter(&format!("{name} transactions {label}"));
                 is_committed
             }
             ending => {
-                context.count(&format!("{name} transactions aborted"));
+                context.increment_counter(&format!("{name} transactions aborted"));
                 ending == Ok(Ending::Abort) && producer.end(TransactionResult::Abort).is_ok()
             }
         };

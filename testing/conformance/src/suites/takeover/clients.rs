@@ -6,7 +6,7 @@ use std::path::PathBuf;
 
 use super::TIMEOUT;
 use crate::Failure;
-use crate::harness::brokers::{Kind, free_address};
+use crate::harness::brokers::{BrokerKind, free_address};
 use crate::harness::cluster::{Cluster, Layout, NewTopic, until};
 use crate::harness::process::{Output, Run};
 use crate::report::Outcome;
@@ -14,10 +14,8 @@ use crate::tools::Java;
 
 const BROKER: i32 = 0;
 const MODULE: &str = "org.apache.kafka.common.security.scram.ScramLoginModule required";
-// RENAME ACLS ACL_TOOL
-const ACLS: &str = "kafka.admin.AclCommand";
-// RENAME CONFIGS CONFIG_TOOL
-const CONFIGS: &str = "kafka.admin.ConfigCommand";
+const ACL_TOOL: &str = "kafka.admin.AclCommand";
+const CONFIG_TOOL: &str = "kafka.admin.ConfigCommand";
 /// The harness and the broker itself use the unauthenticated listener.
 const SETTINGS: [&str; 5] = [
     "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CLIENTS:SASL_PLAINTEXT",
@@ -51,7 +49,7 @@ const STEPS: [Step; 4] = [
 
 /// A single-broker cluster with a plaintext and a SASL listener.
 struct Fixture<'a> {
-    ours: &'a Kind,
+    ours: &'a BrokerKind,
     kafka: &'a Java,
     cluster: Cluster,
     /// Address of the SASL listener.
@@ -61,20 +59,20 @@ struct Fixture<'a> {
 }
 
 /// Fills a Kafka cluster, shuts it down gracefully and takes it over.
-pub(super) fn run(ours: &Kind, kafka: &Java) -> Result<Vec<Outcome>, Failure> {
-    let theirs = Kind::Kafka(kafka.clone());
+pub(super) fn run(ours: &BrokerKind, kafka: &Java) -> Result<Vec<Outcome>, Failure> {
+    let theirs = BrokerKind::Kafka(kafka.clone());
     let mut cluster = Cluster::prepare(&theirs, &Layout::in_zookeeper(1, 1))?;
     let clients = free_address()?.to_string();
     let node = cluster.node(BROKER)?;
     let plain = node.bootstrap();
-    node.set(&format!(
+    node.append_setting(&format!(
         "listeners=PLAINTEXT://{plain},CLIENTS://{clients}"
     ))?;
-    node.set(&format!(
+    node.append_setting(&format!(
         "listener.name.clients.scram-sha-256.sasl.jaas.config={MODULE};"
     ))?;
     for line in SETTINGS {
-        node.set(line)?;
+        node.append_setting(line)?;
     }
     cluster.launch()?;
     let mut fixture = Fixture {
@@ -89,9 +87,9 @@ pub(super) fn run(ours: &Kind, kafka: &Java) -> Result<Vec<Outcome>, Failure> {
     let mut outcomes = Vec::new();
     for (name, step) in STEPS {
         let result = step(&mut fixture);
-        let goes_on = result.is_ok();
+        let passed = result.is_ok();
         outcomes.push(Outcome::of(name, result));
-        if !goes_on {
+        if !passed {
             eprintln!("the cluster is kept at {}", fixture.cluster.keep());
             break;
         }
@@ -110,7 +108,7 @@ impl Fixture<'_> {
     fn fill(&mut self) -> Result<(), Failure> {
         let admin = self.cluster.admin();
         for topic in ["orders", "payments"] {
-            admin.create(&NewTopic::spread(topic, 1, 1))?;
+            admin.create(&NewTopic::auto_assigned(topic, 1, 1))?;
         }
         self.create_user("alice")?;
         self.create_user("bob")?;
@@ -124,27 +122,32 @@ impl Fixture<'_> {
     fn create_user(&self, user: &str) -> Result<(), Failure> {
         let credentials = format!("SCRAM-SHA-256=[iterations=4096,password={user}-secret]");
         let words = ["--alter", "--entity-type", "users", "--entity-name", user];
-        let run = self.tool(CONFIGS).args(words);
+        let run = self.tool(CONFIG_TOOL).args(words);
         let run = run.args(["--add-config", &credentials]);
         run.output()?.success().map(drop)
     }
 
     fn set_quota(&self, user: &str, quota: &str) -> Result<(), Failure> {
         let words = ["--alter", "--entity-type", "users", "--entity-name", user];
-        let run = self.tool(CONFIGS).args(words).args(["--add-config", quota]);
+        let run = self
+            .tool(CONFIG_TOOL)
+            .args(words)
+            .args(["--add-config", quota]);
         run.output()?.success().map(drop)
     }
 
     fn allow(&self, user: &str, topic: &str, pattern: &str) -> Result<(), Failure> {
-        let run = self.tool(ACLS).args(acl("--add", user, topic, pattern));
+        let run = self
+            .tool(ACL_TOOL)
+            .args(acl_arguments("--add", user, topic, pattern));
         run.output()?.success().map(drop)
     }
 
     /// Returns all ACLs and alice's quotas, as Kafka's tools print them.
     fn describe_acls_and_quotas(&self) -> Result<[String; 2], Failure> {
-        let acls = self.tool(ACLS).args(["--list"]).output()?.success()?;
+        let acls = self.tool(ACL_TOOL).args(["--list"]).output()?.success()?;
         let words = ["--describe", "--entity-type", "users"];
-        let run = self.tool(CONFIGS).args(words);
+        let run = self.tool(CONFIG_TOOL).args(words);
         let quotas = run.args(["--entity-name", "alice"]).output()?.success()?;
         let sorted = |output: Output| {
             let text = output.text();
@@ -176,17 +179,18 @@ impl Fixture<'_> {
     fn until_visible(&mut self, user: &str, topics: &str) -> Result<(), Failure> {
         let password = format!("{user}-secret");
         let mut last = String::new();
-        let seen = until(TIMEOUT, "the topics of a user", || {
-            last = self.topics_of(user, &password).unwrap_or_else(|why| why);
+        let visible = until(TIMEOUT, "the topics of a user", || {
+            last = self
+                .topics_of(user, &password)
+                .unwrap_or_else(|reason| reason);
             Ok((last == topics).then_some(()))
         });
-        seen.map_err(|why| format!("{why}: {user} sees {last}, and not {topics}"))
+        visible.map_err(|reason| format!("{reason}: {user} sees {last}, and not {topics}"))
     }
 }
 
 /// Returns the `kafka-acls` arguments that add or remove an ACL.
-// RENAME acl acl_arguments
-fn acl(change: &str, user: &str, topic: &str, pattern: &str) -> Vec<String> {
+fn acl_arguments(change: &str, user: &str, topic: &str, pattern: &str) -> Vec<String> {
     let principal = format!("User:{user}");
     let words = [
         change,
@@ -204,33 +208,33 @@ fn acl(change: &str, user: &str, topic: &str, pattern: &str) -> Vec<String> {
 }
 
 fn import_preserves_security(fixture: &mut Fixture<'_>) -> Result<(), Failure> {
-    let Kind::Highwater(program) = fixture.ours else {
+    let BrokerKind::Highwater(program) = fixture.ours else {
         return Err("only Highwater takes a cluster over".to_owned());
     };
     let file = fixture.cluster.node(BROKER)?.dir();
     let file = file.join("server.properties");
     let run = Run::new(program).args(["cluster", "import-zookeeper"]);
-    let said = run.args([file]).output()?.success()?.text();
+    let reported = run.args([file]).output()?.success()?.text();
     for part in ["2 ACLs", "2 SCRAM users", "1 quota"] {
-        if !said.contains(part) {
-            return Err(format!("the import does not name {part}: {said}"));
+        if !reported.contains(part) {
+            return Err(format!("the import does not name {part}: {reported}"));
         }
     }
     fixture.cluster.set_kind(fixture.ours);
     fixture.cluster.launch()?;
     fixture.until_visible("alice", "orders")?;
     fixture.until_visible("bob", "payments")?;
-    let refused = fixture.topics_of("alice", "wrong");
-    if !matches!(&refused, Err(why) if why.contains("uthentication failed")) {
+    let rejected = fixture.topics_of("alice", "wrong");
+    if !matches!(&rejected, Err(reason) if reason.contains("uthentication failed")) {
         return Err(format!(
-            "unexpected result for a wrong password: {refused:?}"
+            "unexpected result for a wrong password: {rejected:?}"
         ));
     }
-    let said = fixture.describe_acls_and_quotas()?;
-    match said == fixture.kafka_description {
+    let reported = fixture.describe_acls_and_quotas()?;
+    match reported == fixture.kafka_description {
         true => Ok(()),
         false => Err(format!(
-            "Kafka reported {:?}, Highwater reports {said:?}",
+            "Kafka reported {:?}, Highwater reports {reported:?}",
             fixture.kafka_description
         )),
     }
@@ -238,22 +242,28 @@ fn import_preserves_security(fixture: &mut Fixture<'_>) -> Result<(), Failure> {
 
 fn direct_zookeeper_changes_apply(fixture: &mut Fixture<'_>) -> Result<(), Failure> {
     let connect = fixture.cluster.zookeeper()?.connect();
-    for (change, seen) in [("--add", "orders payments"), ("--remove", "orders")] {
-        let run = fixture.kafka.run(ACLS).args(["--authorizer-properties"]);
+    for (change, visible) in [("--add", "orders payments"), ("--remove", "orders")] {
+        let run = fixture
+            .kafka
+            .run(ACL_TOOL)
+            .args(["--authorizer-properties"]);
         let run = run.args([format!("zookeeper.connect={connect}")]);
-        let run = run.args(acl(change, "alice", "payments", "literal"));
+        let run = run.args(acl_arguments(change, "alice", "payments", "literal"));
         run.timeout_seconds(90).output()?.success()?;
-        fixture.until_visible("alice", seen)?;
+        fixture.until_visible("alice", visible)?;
     }
-    let run = fixture.kafka.run(CONFIGS).args(["--zookeeper", &connect]);
+    let run = fixture
+        .kafka
+        .run(CONFIG_TOOL)
+        .args(["--zookeeper", &connect]);
     let run = run.args(["--alter", "--entity-type", "users", "--entity-name", "bob"]);
     let credentials = "SCRAM-SHA-256=[iterations=4096,password=another]";
     let run = run.args(["--add-config", credentials]).timeout_seconds(90);
     run.output()?.success()?;
-    let seen = until(TIMEOUT, "the new password is accepted", || {
+    let visible = until(TIMEOUT, "the new password is accepted", || {
         Ok(fixture.topics_of("bob", "another").ok())
     })?;
-    match (seen.as_str(), fixture.topics_of("bob", "bob-secret")) {
+    match (visible.as_str(), fixture.topics_of("bob", "bob-secret")) {
         ("payments", Err(_)) => Ok(()),
         other => Err(format!("with another password bob sees {other:?}")),
     }
@@ -263,43 +273,40 @@ fn changes_through_highwater_apply(fixture: &mut Fixture<'_>) -> Result<(), Fail
     fixture.create_user("carol")?;
     fixture.allow("carol", "ord", "prefixed")?;
     fixture.until_visible("carol", "orders")?;
-    let removal = acl("--remove", "alice", "orders", "literal");
-    fixture.tool(ACLS).args(removal).output()?.success()?;
+    let removal = acl_arguments("--remove", "alice", "orders", "literal");
+    fixture.tool(ACL_TOOL).args(removal).output()?.success()?;
     fixture.until_visible("alice", "")?;
     fixture.allow("alice", "payments", "literal")?;
     fixture.set_quota("carol", "consumer_byte_rate=2097152")?;
     let words = ["--add", "--allow-principal", "User:carol", "--operation"];
-    let run = fixture.tool(ACLS).args(words);
-    let refused = run.args(["Read", "--group", "a/b"]).output()?;
-    match refused.all().contains("ZooKeeper cannot store an ACL") {
+    let run = fixture.tool(ACL_TOOL).args(words);
+    let rejected = run.args(["Read", "--group", "a/b"]).output()?;
+    match rejected
+        .combined_text()
+        .contains("ZooKeeper cannot store an ACL")
+    {
         true => Ok(()),
-        false => Err(format!("a name with a slash: {}", refused.all())),
+        false => Err(format!("a name with a slash: {}", rejected.combined_text())),
     }
 }
 
 fn kafka_honours_changes(fixture: &mut Fixture<'_>) -> Result<(), Failure> {
-    let said = fixture.describe_acls_and_quotas()?;
-    let folder = fixture.cluster.dir().join("kafka-again");
+    let reported = fixture.describe_acls_and_quotas()?;
+    let dir = fixture.cluster.dir().join("kafka-again");
     let node = fixture.cluster.node(BROKER)?;
     node.stop()?;
-    node.set(&format!("log.dirs={}", folder.display()))?;
+    node.append_setting(&format!("log.dirs={}", dir.display()))?;
     fixture
         .cluster
-        .set_kind(&Kind::Kafka(fixture.kafka.clone()));
+        .set_kind(&BrokerKind::Kafka(fixture.kafka.clone()));
     fixture.cluster.launch()?;
     fixture.until_visible("alice", "payments")?;
     fixture.until_visible("carol", "orders")?;
     let again = fixture.describe_acls_and_quotas()?;
-    match again == said {
+    match again == reported {
         true => Ok(()),
         false => Err(format!(
-            "Highwater reported {said:?}, Kafka reports {again:?}"
+            "Highwater reported {reported:?}, Kafka reports {again:?}"
         )),
     }
 }
-// RENAME all goes_on passed
-// RENAME all said reported
-// RENAME all refused rejected
-// RENAME all seen visible
-// RENAME all why reason
-// RENAME all folder dir

@@ -3,20 +3,20 @@
 use std::path::Path;
 use std::process::Command;
 
-use crate::harness::brokers::Kind;
+use crate::harness::brokers::BrokerKind;
 use crate::harness::process::{Output, Run};
 use crate::{Failure, root, target};
 
 /// Returns the binary for `commit`, building it unless it is cached. `commit` may also be the path
 /// of a binary.
-pub fn binary_of(commit: &str) -> Result<Kind, Failure> {
+pub fn binary_of(commit: &str) -> Result<BrokerKind, Failure> {
     if Path::new(commit).is_file() {
-        return Ok(Kind::Highwater(commit.into()));
+        return Ok(BrokerKind::Highwater(commit.into()));
     }
-    let folder = target().join("released").join(commit);
-    let binary = folder.join("highwater");
+    let dir = target().join("released").join(commit);
+    let binary = dir.join("highwater");
     if !binary.exists() {
-        let source = folder.join("source");
+        let source = dir.join("source");
         std::fs::create_dir_all(&source).map_err(|error| error.to_string())?;
         unpack(commit, &source)?;
         println!("building {commit}");
@@ -25,18 +25,15 @@ pub fn binary_of(commit: &str) -> Result<Kind, Failure> {
         std::fs::copy(&built, &binary).map_err(|error| format!("{}: {error}", built.display()))?;
         std::fs::remove_dir_all(&source).map_err(|error| error.to_string())?;
     }
-    Ok(Kind::Highwater(binary))
+    Ok(BrokerKind::Highwater(binary))
 }
 
 fn unpack(commit: &str, source: &Path) -> Result<(), Failure> {
     let archive = source.with_extension("tar");
-    let (folder, archive) = (root().display().to_string(), archive.display().to_string());
+    let (dir, archive) = (root().display().to_string(), archive.display().to_string());
     let source = source.display().to_string();
     for (program, arguments) in [
-        (
-            "git",
-            ["-C", &folder, "archive", "--output", &archive, commit],
-        ),
+        ("git", ["-C", &dir, "archive", "--output", &archive, commit]),
         (
             "tar",
             [
@@ -71,4 +68,3 @@ fn build(commit: &str, source: &Path) -> Result<(), Failure> {
         false => Err(format!("{} does not build", source.display())),
     }
 }
-// RENAME all folder dir

@@ -12,7 +12,7 @@ use history::{Entry, Guarantees};
 use crate::Failure;
 use crate::clients::Clients;
 use crate::clients::load::{Load, PARTITIONS, TOPIC, Workload, is_acknowledged, monotonic_nanos};
-use crate::harness::brokers::Kind;
+use crate::harness::brokers::BrokerKind;
 use crate::harness::cluster::{Cluster, Layout, NewTopic};
 use crate::report::{Outcome, Tally};
 
@@ -37,36 +37,36 @@ struct Round {
 
 /// Upgrades a cluster from the binary `from` to `to`, downgrades it, and upgrades it again.
 pub fn run(
-    from: &Kind,
-    to: &Kind,
+    from: &BrokerKind,
+    to: &BrokerKind,
     layout: &Layout,
     clients: &Clients,
 ) -> Result<Vec<Outcome>, Failure> {
     let mut cluster = Cluster::start(from, layout)?;
     let brokers = cluster.brokers();
     let replicas = vec![brokers.as_slice(); PARTITIONS];
-    let topic = NewTopic::placed(TOPIC, &replicas).with("min.insync.replicas", "2");
+    let topic = NewTopic::with_assignment(TOPIC, &replicas).with("min.insync.replicas", "2");
     cluster.admin().create(&topic)?;
     let mut load = Load::start(&cluster, clients, &Workload::mixed(RATE))?;
     std::thread::sleep(SETTLE_TIME);
     let mut outcomes = Vec::new();
     let mut rounds = Vec::new();
-    for (says, kind) in [
+    for (description, kind) in [
         ("restarted node by node without a change", from),
         ("upgraded node by node", to),
         ("downgraded node by node", from),
         ("upgraded again", to),
     ] {
-        let begun = monotonic_nanos();
-        let made = restart_all(&mut cluster, kind, TOPIC);
-        let has_failed = made.is_err();
-        outcomes.push(Outcome::of(says, made));
+        let start = monotonic_nanos();
+        let result = restart_all(&mut cluster, kind, TOPIC);
+        let has_failed = result.is_err();
+        outcomes.push(Outcome::of(description, result));
         if has_failed {
             break;
         }
         rounds.push(Round {
-            description: says,
-            from: begun,
+            description,
+            from: start,
             to: monotonic_nanos(),
         });
     }
@@ -95,7 +95,7 @@ pub fn run(
 
 /// Restarts every node as `kind`, the active controller last. Waits for `topic` to be in sync after
 /// each restart.
-fn restart_all(cluster: &mut Cluster, kind: &Kind, topic: &str) -> Result<(), Failure> {
+fn restart_all(cluster: &mut Cluster, kind: &BrokerKind, topic: &str) -> Result<(), Failure> {
     let mut ids = cluster.controllers();
     ids.extend(cluster.brokers());
     ids.sort_unstable();
@@ -108,7 +108,8 @@ fn restart_all(cluster: &mut Cluster, kind: &Kind, topic: &str) -> Result<(), Fa
         node.set_kind(kind.clone());
         node.start()?;
         cluster.wait_until_formed()?;
-        wait_until_in_sync(cluster, topic).map_err(|why| format!("after node {id}: {why}"))?;
+        wait_until_in_sync(cluster, topic)
+            .map_err(|reason| format!("after node {id}: {reason}"))?;
     }
     Ok(())
 }
@@ -153,8 +154,8 @@ fn check_gaps(entries: &[Entry], rounds: &[Round]) -> Result<(), Failure> {
         .iter()
         .map(|it| (it.description, longest(it)))
         .collect();
-    for (says, gap) in &gaps {
-        println!("{says}: longest gap {gap} ms");
+    for (description, gap) in &gaps {
+        println!("{description}: longest gap {gap} ms");
     }
     let Some((_, allowed)) = gaps.first() else {
         return Err("no round completed".to_owned());
@@ -162,10 +163,8 @@ fn check_gaps(entries: &[Entry], rounds: &[Round]) -> Result<(), Failure> {
     let allowed = allowed * 2 + NOISE_MS;
     match gaps.iter().find(|(_, gap)| *gap > allowed) {
         None => Ok(()),
-        Some((says, gap)) => Err(format!("{says}: {gap} ms, where {allowed} ms are allowed")),
+        Some((description, gap)) => Err(format!(
+            "{description}: {gap} ms, where {allowed} ms are allowed"
+        )),
     }
 }
-// RENAME all says description
-// RENAME all begun start
-// RENAME all made result
-// RENAME all why reason

@@ -5,7 +5,7 @@ use std::time::Duration;
 use super::restart_all;
 use crate::Failure;
 use crate::clients::transactor::{TransactionResult, Transactor};
-use crate::harness::brokers::Kind;
+use crate::harness::brokers::BrokerKind;
 use crate::harness::cluster::{Cluster, Layout, NewTopic, until};
 use crate::report::Outcome;
 use crate::suites::released::CommittedView;
@@ -18,11 +18,13 @@ const TRANSACTION_TIMEOUT_MS: i32 = 600_000;
 const OFFSETS_PER_ROUND: i64 = 6;
 
 /// Upgrades a cluster of a release that supports transactions, and downgrades it again.
-pub(super) fn run(earlier: &Kind, today: &Kind) -> Result<Vec<Outcome>, Failure> {
+pub(super) fn run(earlier: &BrokerKind, current: &BrokerKind) -> Result<Vec<Outcome>, Failure> {
     let mut cluster = Cluster::start(earlier, &Layout::combined(3))?;
-    cluster.admin().create(&NewTopic::spread(TOPIC, 1, 3))?;
+    cluster
+        .admin()
+        .create(&NewTopic::auto_assigned(TOPIC, 1, 3))?;
     let mut outcomes = Vec::new();
-    for (round, (change, kind)) in (0..).zip([("an upgrade", today), ("a downgrade", earlier)]) {
+    for (round, (change, kind)) in (0..).zip([("an upgrade", current), ("a downgrade", earlier)]) {
         let result = run_round(&mut cluster, kind, round);
         let has_failed = result.is_err();
         let name = format!("upgrade: transactions that span {change} commit and abort");
@@ -35,7 +37,7 @@ pub(super) fn run(earlier: &Kind, today: &Kind) -> Result<Vec<Outcome>, Failure>
 }
 
 /// Opens two transactions, restarts every node as `kind`, then aborts one and commits the other.
-fn run_round(cluster: &mut Cluster, kind: &Kind, round: i64) -> Result<(), Failure> {
+fn run_round(cluster: &mut Cluster, kind: &BrokerKind, round: i64) -> Result<(), Failure> {
     let address = cluster.node(0)?.bootstrap();
     let mut aborted = Transactor::begin(&address, "aborted", TRANSACTION_TIMEOUT_MS)?;
     let mut committed = Transactor::begin(&address, "committed", TRANSACTION_TIMEOUT_MS)?;
@@ -68,4 +70,3 @@ fn wait_until_stable(cluster: &mut Cluster, end: i64) -> Result<(), Failure> {
         }
     })
 }
-// RENAME all today current

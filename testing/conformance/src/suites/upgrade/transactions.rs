@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use super::{open_transactions, restart_all};
 use crate::Failure;
-use crate::clients::transactor::{TransactionResult, Transactor, coordinator};
-use crate::harness::brokers::Kind;
+use crate::clients::transactor::{TransactionResult, Transactor, find_coordinator};
+use crate::harness::brokers::BrokerKind;
 use crate::harness::cluster::{Cluster, Layout, NewTopic, until};
 use crate::harness::process::Run;
 use crate::report::Outcome;
@@ -15,8 +15,7 @@ const LEDGER: &str = "ledger";
 /// Replica assignment. The preferred leader is upgraded first and downgraded last.
 const REPLICAS: [i32; 3] = [1, 2, 0];
 /// The broker that is upgraded last and downgraded first.
-// RENAME LAST LAST_UPGRADED
-const LAST: i32 = 0;
+const LAST_UPGRADED: i32 = 0;
 /// Timeout for a change to reach a broker.
 const PROPAGATION_TIMEOUT: Duration = Duration::from_secs(60);
 /// Long enough that no transaction times out during the test.
@@ -26,9 +25,8 @@ const DISABLED_MESSAGE: &str = "runs a release without them";
 
 struct Fixture<'a> {
     cluster: Cluster,
-    earlier: &'a Kind,
-    // RENAME today current
-    today: &'a Kind,
+    earlier: &'a BrokerKind,
+    current: &'a BrokerKind,
     open: Option<Transactor>,
 }
 
@@ -65,25 +63,25 @@ const STEPS: [Step; 6] = [
 /// Upgrades a cluster of the earlier release and downgrades it again.
 ///
 /// If the earlier release supports transactions too, they stay open during the restarts instead.
-pub fn run(earlier: &Kind, today: &Kind) -> Result<Vec<Outcome>, Failure> {
+pub fn run(earlier: &BrokerKind, current: &BrokerKind) -> Result<Vec<Outcome>, Failure> {
     if supports_transactions(earlier)? {
-        return open_transactions::run(earlier, today);
+        return open_transactions::run(earlier, current);
     }
     let cluster = Cluster::start(earlier, &Layout::combined(3))?;
     cluster
         .admin()
-        .create(&NewTopic::placed(LEDGER, &[&REPLICAS]))?;
+        .create(&NewTopic::with_assignment(LEDGER, &[&REPLICAS]))?;
     let mut fixture = Fixture {
         cluster,
         earlier,
-        today,
+        current,
         open: None,
     };
     let mut outcomes = Vec::new();
     for (name, step) in STEPS {
-        let made = step(&mut fixture);
-        let has_failed = made.is_err();
-        outcomes.push(Outcome::of(format!("upgrade: {name}"), made));
+        let result = step(&mut fixture);
+        let has_failed = result.is_err();
+        outcomes.push(Outcome::of(format!("upgrade: {name}"), result));
         if has_failed {
             break;
         }
@@ -93,8 +91,8 @@ pub fn run(earlier: &Kind, today: &Kind) -> Result<Vec<Outcome>, Failure> {
 
 /// Returns whether a release supports transactions, by checking for the `transaction` command that
 /// was added with them.
-fn supports_transactions(release: &Kind) -> Result<bool, Failure> {
-    let Kind::Highwater(program) = release else {
+fn supports_transactions(release: &BrokerKind) -> Result<bool, Failure> {
+    let BrokerKind::Highwater(program) = release else {
         return Ok(true);
     };
     let help = Run::new(program).args(["transaction", "--help"]);
@@ -103,7 +101,7 @@ fn supports_transactions(release: &Kind) -> Result<bool, Failure> {
 
 impl Fixture<'_> {
     /// Restarts a broker with the given release.
-    fn restart_as(&mut self, id: i32, kind: &Kind) -> Result<(), Failure> {
+    fn restart_as(&mut self, id: i32, kind: &BrokerKind) -> Result<(), Failure> {
         let node = self.cluster.node(id)?;
         node.stop()?;
         node.set_kind(kind.clone());
@@ -118,8 +116,8 @@ impl Fixture<'_> {
         until(
             PROPAGATION_TIMEOUT,
             "transactions are rejected",
-            || match coordinator(&address, "refused")? {
-                Err((_, said)) if said.contains(DISABLED_MESSAGE) => Ok(Some(())),
+            || match find_coordinator(&address, "refused")? {
+                Err((_, message)) if message.contains(DISABLED_MESSAGE) => Ok(Some(())),
                 other => Err(format!("{other:?}")),
             },
         )
@@ -134,15 +132,15 @@ impl Fixture<'_> {
 }
 
 fn rejected_during_upgrade(fixture: &mut Fixture<'_>) -> Result<(), Failure> {
-    for id in REPLICAS.into_iter().filter(|id| *id != LAST) {
-        fixture.restart_as(id, fixture.today)?;
+    for id in REPLICAS.into_iter().filter(|id| *id != LAST_UPGRADED) {
+        fixture.restart_as(id, fixture.current)?;
         fixture.wait_until_rejected()?;
     }
     Ok(())
 }
 
 fn available_after_upgrade(fixture: &mut Fixture<'_>) -> Result<(), Failure> {
-    fixture.restart_as(LAST, fixture.today)?;
+    fixture.restart_as(LAST_UPGRADED, fixture.current)?;
     fixture.commit_one_record("first")
 }
 
@@ -152,7 +150,7 @@ fn early_downgrade_is_logged(fixture: &mut Fixture<'_>) -> Result<(), Failure> {
     let mut open = Transactor::begin(&address, "open", TRANSACTION_TIMEOUT_MS)?;
     open.write(LEDGER, "open")?;
     fixture.open = Some(open);
-    fixture.restart_as(LAST, fixture.earlier)?;
+    fixture.restart_as(LAST_UPGRADED, fixture.earlier)?;
     fixture.wait_until_rejected()?;
     let node = fixture.cluster.node(REPLICAS[0])?;
     until(
@@ -166,7 +164,7 @@ fn early_downgrade_is_logged(fixture: &mut Fixture<'_>) -> Result<(), Failure> {
 }
 
 fn open_transaction_commits(fixture: &mut Fixture<'_>) -> Result<(), Failure> {
-    fixture.restart_as(LAST, fixture.today)?;
+    fixture.restart_as(LAST_UPGRADED, fixture.current)?;
     let open = fixture.open.take().ok_or("no transaction is open")?;
     open.end(TransactionResult::Commit)
 }
@@ -176,9 +174,6 @@ fn downgrade_succeeds(fixture: &mut Fixture<'_>) -> Result<(), Failure> {
 }
 
 fn available_after_second_upgrade(fixture: &mut Fixture<'_>) -> Result<(), Failure> {
-    restart_all(&mut fixture.cluster, fixture.today, LEDGER)?;
+    restart_all(&mut fixture.cluster, fixture.current, LEDGER)?;
     fixture.commit_one_record("last")
 }
-// RENAME all today current
-// RENAME all made result
-// RENAME all said message

@@ -6,7 +6,7 @@ use std::fmt::Write as _;
 use std::path::PathBuf;
 
 use super::{create_topic, expect_startup_failure};
-use crate::harness::brokers::Kind;
+use crate::harness::brokers::BrokerKind;
 use crate::harness::cluster::{Cluster, Layout, NewTopic};
 use crate::report::Outcome;
 use crate::tools::{Java, ServerOptions};
@@ -27,30 +27,30 @@ struct JaasFiles {
 
 impl JaasFiles {
     fn create() -> Result<Self, Failure> {
-        let folder = target()
+        let dir = target()
             .join("brokers")
             .join(format!("logins-{}", std::process::id()));
-        std::fs::create_dir_all(&folder).map_err(|error| error.to_string())?;
-        let logins = Self { dir: folder };
+        std::fs::create_dir_all(&dir).map_err(|error| error.to_string())?;
+        let jaas = Self { dir };
         let module = "org.apache.zookeeper.server.auth.DigestLoginModule required";
         let write = |path: PathBuf, text: String| {
             std::fs::write(path, text).map_err(|error| error.to_string())
         };
         let server = format!("Server {{ {module} user_{USER}=\"{PASSWORD}\"; }};\n");
-        write(logins.path("server"), server)?;
+        write(jaas.path("server"), server)?;
         let client =
             format!("Client {{ {module} username=\"{USER}\" password=\"{PASSWORD}\"; }};\n");
-        write(logins.path("client"), client)?;
-        Ok(logins)
+        write(jaas.path("client"), client)?;
+        Ok(jaas)
     }
 
-    fn path(&self, who: &str) -> PathBuf {
-        self.dir.join(format!("{who}.jaas"))
+    fn path(&self, role: &str) -> PathBuf {
+        self.dir.join(format!("{role}.jaas"))
     }
 
     /// Returns the JVM option that selects the `server` or `client` JAAS file.
-    fn jvm_option(&self, who: &str) -> String {
-        let path = self.path(who);
+    fn jvm_option(&self, role: &str) -> String {
+        let path = self.path(role);
         format!("-Djava.security.auth.login.config={}", path.display())
     }
 }
@@ -69,48 +69,50 @@ struct Fixture<'a> {
 }
 
 impl<'a> Fixture<'a> {
-    fn begin(kind: &Kind, shell: &'a Java, logins: &'a JaasFiles) -> Result<Self, Failure> {
-        let mut layout = Layout::in_zookeeper(1, 1).with("zookeeper.set.acl=true");
+    fn begin(kind: &BrokerKind, shell: &'a Java, jaas: &'a JaasFiles) -> Result<Self, Failure> {
+        let mut layout = Layout::in_zookeeper(1, 1).with_setting("zookeeper.set.acl=true");
         layout.zookeeper_options = ServerOptions {
             settings: vec![PROVIDER.to_owned()],
-            jvm_options: vec![logins.jvm_option("server")],
+            jvm_options: vec![jaas.jvm_option("server")],
             tls: false,
         };
         if kind.is_highwater() {
             layout = layout
-                .with(&format!("highwater.zookeeper.sasl.username={USER}"))
-                .with(&format!("highwater.zookeeper.sasl.password={PASSWORD}"));
+                .with_setting(&format!("highwater.zookeeper.sasl.username={USER}"))
+                .with_setting(&format!("highwater.zookeeper.sasl.password={PASSWORD}"));
         }
         let mut cluster = Cluster::prepare(kind, &layout)?;
         if !kind.is_highwater() {
-            let machine = logins.jvm_option("client");
+            let jvm_options = jaas.jvm_option("client");
             cluster
                 .node(BROKER)?
-                .set_variable("JAVA_TOOL_OPTIONS", &machine);
+                .set_variable("JAVA_TOOL_OPTIONS", &jvm_options);
         }
         cluster.launch()?;
         let admin = cluster.admin();
-        admin.create(&NewTopic::spread("orders", 1, 1).with("retention.ms", "-1"))?;
-        admin.set_broker(BROKER, "log.cleaner.threads", "2")?;
+        admin.create(&NewTopic::auto_assigned("orders", 1, 1).with("retention.ms", "-1"))?;
+        admin.set_broker_config(BROKER, "log.cleaner.threads", "2")?;
         Ok(Self {
             shell,
-            jaas_files: logins,
+            jaas_files: jaas,
             cluster,
         })
     }
 
-    fn run_shell(&mut self, commands: &str, machine: &str) -> Result<String, Failure> {
+    fn run_shell(&mut self, commands: &str, jvm_options: &str) -> Result<String, Failure> {
         let connect = self.cluster.zookeeper()?.connect();
         // The shell exits with the status of its last command, so end with one that succeeds.
         let commands = format!("{commands}ls /\n");
-        let output = self.shell.run_shell_with(&connect, &commands, machine)?;
-        Ok(output.all())
+        let output = self
+            .shell
+            .run_shell_with(&connect, &commands, jvm_options)?;
+        Ok(output.combined_text())
     }
 
     /// Returns every znode's ACL, read as the authenticated user.
     fn acls(&mut self) -> Result<BTreeMap<String, String>, Failure> {
-        let machine = self.jaas_files.jvm_option("client");
-        let listed = self.run_shell("ls -R /\n", &machine)?;
+        let jvm_options = self.jaas_files.jvm_option("client");
+        let listed = self.run_shell("ls -R /\n", &jvm_options)?;
         let is_ours = |path: &&str| path.starts_with('/') && !path.starts_with("/zookeeper");
         let paths: Vec<&str> = listed
             .lines()
@@ -121,32 +123,32 @@ impl<'a> Fixture<'a> {
         for path in &paths {
             let _ = writeln!(commands, "getAcl -s {path}");
         }
-        let shown = self.run_shell(&commands, &machine)?;
+        let output = self.run_shell(&commands, &jvm_options)?;
         // The output does not name the znodes, but each entry ends with its number of children.
         let (mut acls, mut entries) = (BTreeMap::new(), Vec::new());
-        let mut left = paths.iter();
-        for line in shown.lines() {
+        let mut remaining = paths.iter();
+        for line in output.lines() {
             if line.starts_with(['\'', ':']) {
                 entries.push(line);
             } else if line.starts_with("numChildren = ") {
-                let path = left
+                let path = remaining
                     .next()
                     .ok_or("the shell returned more ACLs than requested")?;
                 acls.insert((*path).to_owned(), std::mem::take(&mut entries).join(" "));
             }
         }
-        if left.next().is_some() || acls.values().any(String::is_empty) {
-            return Err(format!("the shell did not return every ACL: {shown}"));
+        if remaining.next().is_some() || acls.values().any(String::is_empty) {
+            return Err(format!("the shell did not return every ACL: {output}"));
         }
         Ok(acls)
     }
 }
 
 /// Compares the ACLs of both products, then tests reconnection and failed authentication.
-pub(super) fn run(ours: &Kind, shell: &Java) -> Result<Vec<Outcome>, Failure> {
-    let logins = JaasFiles::create()?;
-    let theirs = Fixture::begin(&Kind::Kafka(shell.clone()), shell, &logins)?.acls()?;
-    let mut fixture = Fixture::begin(ours, shell, &logins)?;
+pub(super) fn run(ours: &BrokerKind, shell: &Java) -> Result<Vec<Outcome>, Failure> {
+    let jaas = JaasFiles::create()?;
+    let theirs = Fixture::begin(&BrokerKind::Kafka(shell.clone()), shell, &jaas)?.acls()?;
+    let mut fixture = Fixture::begin(ours, shell, &jaas)?;
     let compared = fixture.compare(&theirs);
     let name = format!(
         "zookeeper.set.acl with SASL: {} znodes have the same ACLs as in Kafka, Highwater's own \
@@ -170,10 +172,10 @@ pub(super) fn run(ours: &Kind, shell: &Java) -> Result<Vec<Outcome>, Failure> {
 impl Fixture<'_> {
     fn compare(&mut self, theirs: &BTreeMap<String, String>) -> Result<(), Failure> {
         let ours = self.acls()?;
-        let mut differ = String::new();
+        let mut problems = String::new();
         for (path, theirs) in theirs {
             if let Some(ours) = ours.get(path).filter(|ours| *ours != theirs) {
-                let _ = write!(differ, "\n    {path}: {theirs} in Kafka, {ours} in ours");
+                let _ = write!(problems, "\n    {path}: {theirs} in Kafka, {ours} in ours");
             }
         }
         let readable = format!("'sasl,'{USER} : cdrwa 'world,'anyone : r");
@@ -184,24 +186,24 @@ impl Fixture<'_> {
                 false => &readable,
             };
             if path.starts_with("/highwater") && acl != expected {
-                let _ = write!(differ, "\n    {path}: {acl}");
+                let _ = write!(problems, "\n    {path}: {acl}");
             }
         }
         for path in ["/controller", "/highwater/commit", "/config/brokers/0"] {
             if !ours.contains_key(path) {
-                let _ = write!(differ, "\n    {path} is missing");
+                let _ = write!(problems, "\n    {path} is missing");
             }
         }
-        let said = self.run_shell("set /brokers/topics/orders {}\n", "")?;
-        if !said.contains("Insufficient permission") {
+        let output = self.run_shell("set /brokers/topics/orders {}\n", "")?;
+        if !output.contains("Insufficient permission") {
             let _ = write!(
-                differ,
-                "\n    an unauthenticated client can change a topic: {said}"
+                problems,
+                "\n    an unauthenticated client can change a topic: {output}"
             );
         }
-        match differ.is_empty() {
+        match problems.is_empty() {
             true => Ok(()),
-            false => Err(differ),
+            false => Err(problems),
         }
     }
 
@@ -215,7 +217,7 @@ impl Fixture<'_> {
     fn check_authentication_failures(&mut self) -> Result<(), Failure> {
         self.cluster.node(BROKER)?.stop()?;
         let wrong = "highwater.zookeeper.sasl.password=another";
-        self.cluster.node(BROKER)?.set(wrong)?;
+        self.cluster.node(BROKER)?.append_setting(wrong)?;
         let remedy = ["highwater.zookeeper.sasl.password", "login.config"];
         let wrong = ["the name or the password is wrong", remedy[0], remedy[1]];
         expect_startup_failure(&mut self.cluster, &wrong)?;
@@ -228,11 +230,3 @@ impl Fixture<'_> {
         expect_startup_failure(&mut self.cluster, &unsupported)
     }
 }
-// RENAME all logins jaas
-// RENAME all who role
-// RENAME all machine jvm_options
-// RENAME all shown output
-// RENAME all said output
-// RENAME all differ problems
-// RENAME all left remaining
-// RENAME all folder dir

@@ -52,36 +52,45 @@ impl std::fmt::Display for Difference {
 impl Difference {
     /// Returns whether the rule allows this difference.
     #[must_use]
-    pub fn is_allowed_by(&self, meant: &IntendedDifference) -> bool {
-        let (path, pattern) = (self.path.split('/'), meant.path.split('/'));
+    pub fn is_allowed_by(&self, rule: &IntendedDifference) -> bool {
+        let (path, pattern) = (self.path.split('/'), rule.path.split('/'));
         let same_length = path.clone().count() == pattern.clone().count();
-        let alike = |(part, wanted): (&str, &str)| wanted == "*" || part == wanted;
-        let there = same_length && path.zip(pattern).all(alike) && self.field == meant.field;
-        there && (meant.allows)(&self.kafka, &self.ours)
+        let part_matches = |(part, expected): (&str, &str)| expected == "*" || part == expected;
+        let applies =
+            same_length && path.zip(pattern).all(part_matches) && self.field == rule.field;
+        applies && (rule.allows)(&self.kafka, &self.ours)
     }
 }
 
 /// Returns all differences between Kafka's tree and Highwater's.
 #[must_use]
 pub fn differences(kafka: &Tree, ours: &Tree) -> Vec<Difference> {
-    let counts = |path: &&String| !IGNORED_PREFIXES.iter().any(|apart| path.starts_with(apart));
-    let paths: BTreeSet<&String> = kafka.keys().chain(ours.keys()).filter(counts).collect();
-    let mut found = Vec::new();
+    let is_compared = |path: &&String| {
+        !IGNORED_PREFIXES
+            .iter()
+            .any(|prefix| path.starts_with(prefix))
+    };
+    let paths: BTreeSet<&String> = kafka
+        .keys()
+        .chain(ours.keys())
+        .filter(is_compared)
+        .collect();
+    let mut diffs = Vec::new();
     for path in paths {
         let (kafka, ours) = (to_json(kafka.get(path)), to_json(ours.get(path)));
-        compare_fields(path, "", &kafka, &ours, &mut found);
+        compare_fields(path, "", &kafka, &ours, &mut diffs);
     }
-    found
+    diffs
 }
 
 /// Converts a znode to JSON, or to null if it does not exist.
-fn to_json(shown: Option<&ZnodeInfo>) -> Value {
-    let Some(shown) = shown else {
+fn to_json(znode: Option<&ZnodeInfo>) -> Value {
+    let Some(znode) = znode else {
         return Value::Null;
     };
-    let text = shown.data.as_deref().unwrap_or_default();
+    let text = znode.data.as_deref().unwrap_or_default();
     let content = serde_json::from_str(text).unwrap_or_else(|_| Value::from(text));
-    match (content, shown.is_ephemeral) {
+    match (content, znode.is_ephemeral) {
         (content, false) => content,
         (Value::Object(mut fields), true) => {
             // This name cannot collide with one of Kafka's fields.
@@ -97,20 +106,21 @@ fn compare_fields(
     name: &str,
     kafka: &Value,
     ours: &Value,
-    found: &mut Vec<Difference>,
+    diffs: &mut Vec<Difference>,
 ) {
     if let (Value::Object(kafka), Value::Object(ours)) = (kafka, ours) {
         let names: BTreeSet<&String> = kafka.keys().chain(ours.keys()).collect();
         for field in names {
-            let of = |object: &Map<String, Value>| object.get(field).cloned().unwrap_or_default();
+            let field_value =
+                |object: &Map<String, Value>| object.get(field).cloned().unwrap_or_default();
             let field = match name {
                 "" => field.clone(),
                 name => format!("{name}.{field}"),
             };
-            compare_fields(path, &field, &of(kafka), &of(ours), found);
+            compare_fields(path, &field, &field_value(kafka), &field_value(ours), diffs);
         }
     } else if !values_match(name, kafka, ours) {
-        found.push(Difference {
+        diffs.push(Difference {
             path: path.to_owned(),
             field: name.to_owned(),
             kafka: kafka.clone(),
@@ -154,14 +164,14 @@ mod tests {
     use super::*;
 
     fn tree(nodes: &[(&str, &str)]) -> Tree {
-        let shown = |data: &str| ZnodeInfo {
+        let znode = |data: &str| ZnodeInfo {
             data: (!data.is_empty()).then(|| data.to_owned()),
             version: 0,
             is_ephemeral: false,
         };
         nodes
             .iter()
-            .map(|(path, data)| ((*path).to_owned(), shown(data)))
+            .map(|(path, data)| ((*path).to_owned(), znode(data)))
             .collect()
     }
 
@@ -186,7 +196,7 @@ mod tests {
             ("/highwater/commit", "7"),
         ]);
         assert_eq!(reported(&kafka, &same), [""; 0]);
-        let planted = [
+        let changes = [
             ("/controller", r#"{"brokerid":1,"timestamp":"1"}"#),
             ("/controller", r#"{"brokerid":0,"timestamp":1}"#),
             ("/controller", r#"{"brokerid":0}"#),
@@ -195,7 +205,7 @@ mod tests {
             ("/consumers", "{}"),
             ("/more", ""),
         ];
-        for (path, data) in planted {
+        for (path, data) in changes {
             let mut other = kafka.clone();
             other.extend(tree(&[(path, data)]));
             let seen = reported(&kafka, &other);
@@ -206,7 +216,7 @@ mod tests {
 
     #[test]
     fn intended_difference_must_match_field_and_values() {
-        let meant = IntendedDifference {
+        let rule = IntendedDifference {
             step: "",
             path: "/brokers/topics/*/partitions/*/state",
             field: "leader_epoch",
@@ -219,21 +229,11 @@ mod tests {
             kafka: Value::from(2),
             ours: Value::from(1),
         };
-        assert!(difference.is_allowed_by(&meant));
+        assert!(difference.is_allowed_by(&rule));
         std::mem::swap(&mut difference.kafka, &mut difference.ours);
-        assert!(!difference.is_allowed_by(&meant));
+        assert!(!difference.is_allowed_by(&rule));
         std::mem::swap(&mut difference.kafka, &mut difference.ours);
         difference.field = "leader".to_owned();
-        assert!(!difference.is_allowed_by(&meant));
+        assert!(!difference.is_allowed_by(&rule));
     }
 }
-// RENAME all meant rule
-// RENAME all wanted expected
-// RENAME all there applies
-// RENAME all alike part_matches
-// RENAME all counts is_compared
-// RENAME all apart prefix
-// RENAME all found diffs
-// RENAME all shown znode
-// RENAME all of field_value
-// RENAME all planted changes

@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 use std::time::Duration;
 
 use crate::Failure;
-use crate::harness::brokers::Kind;
+use crate::harness::brokers::BrokerKind;
 use crate::harness::cluster::{Cluster, Layout, NewTopic, until};
 use crate::report::Outcome;
 use crate::tools::{Java, Tree};
@@ -26,11 +26,11 @@ struct Corruption {
     expected_message: &'static str,
 }
 
-const fn corrupt(path: &'static str, data: &'static str, says: &'static str) -> Corruption {
+const fn corrupt(path: &'static str, data: &'static str, message: &'static str) -> Corruption {
     Corruption {
         path,
         data: Some(data),
-        expected_message: says,
+        expected_message: message,
     }
 }
 
@@ -42,8 +42,7 @@ const fn removed(path: &'static str) -> Corruption {
     }
 }
 
-// RENAME FOREIGN MALFORMED_CONTENT
-const FOREIGN: [Corruption; 16] = [
+const MALFORMED_CONTENT: [Corruption; 16] = [
     corrupt(TOPIC, r#"{"version":3"#, "it does not contain valid JSON"),
     corrupt(TOPIC, "[1,2]", "it contains a list"),
     corrupt(STATE, "true", "it contains a boolean"),
@@ -96,8 +95,7 @@ const FOREIGN: [Corruption; 16] = [
 
 const REMOVED: [Corruption; 3] = [removed(STATE), removed("/highwater/commit"), removed(EPOCH)];
 
-// RENAME VERSIONS UNKNOWN_VERSIONS
-const VERSIONS: [Corruption; 5] = [
+const UNKNOWN_VERSIONS: [Corruption; 5] = [
     corrupt(
         TOPIC,
         r#"{"version":9,"partitions":{}}"#,
@@ -134,21 +132,21 @@ struct Fixture<'a> {
 }
 
 /// Tests each kind of corruption.
-pub(super) fn run(ours: &Kind, shell: &Java) -> Result<Vec<Outcome>, Failure> {
+pub(super) fn run(ours: &BrokerKind, shell: &Java) -> Result<Vec<Outcome>, Failure> {
     let cluster = Cluster::start(ours, &Layout::in_zookeeper(1, 1))?;
     cluster
         .admin()
-        .create(&NewTopic::spread("orders", 1, 1).with("retention.ms", "-1"))?;
-    cluster.admin().producer_id()?;
+        .create(&NewTopic::auto_assigned("orders", 1, 1).with("retention.ms", "-1"))?;
+    cluster.admin().allocate_producer_id()?;
     let mut fixture = Fixture {
         shell,
         cluster,
         next_epoch: 1_000,
     };
     let kinds: [(&str, &[Corruption]); 3] = [
-        ("malformed and foreign content", &FOREIGN),
+        ("malformed and foreign content", &MALFORMED_CONTENT),
         ("removed znodes", &REMOVED),
-        ("unknown versions and future epochs", &VERSIONS),
+        ("unknown versions and future epochs", &UNKNOWN_VERSIONS),
     ];
     let mut outcomes = Vec::new();
     for (name, all) in kinds {
@@ -157,7 +155,7 @@ pub(super) fn run(ours: &Kind, shell: &Java) -> Result<Vec<Outcome>, Failure> {
             "{name}, {count} cases: no controller is elected, the log names the znode and the \
              remedy, nothing changes, and the broker resumes after a repair"
         );
-        outcomes.push(Outcome::of(name, fixture.corrupt(all)));
+        outcomes.push(Outcome::of(name, fixture.check_corruptions(all)));
     }
     outcomes.push(Outcome::of(
         "/latest_producer_id_block is removed: no producer ID is allocated twice",
@@ -181,7 +179,7 @@ impl Fixture<'_> {
     fn tree(&mut self) -> Result<Tree, Failure> {
         let connect = self.cluster.zookeeper()?.connect();
         until(TIMEOUT, "the tree can be shown", || {
-            self.shell.tree(&connect).map(Some)
+            self.shell.read_znode_tree(&connect).map(Some)
         })
     }
 
@@ -191,26 +189,25 @@ impl Fixture<'_> {
 
     /// Waits for a log line after byte offset `after` that contains every string in `parts`.
     fn until_logged(&mut self, after: usize, parts: &[&str]) -> Result<(), Failure> {
-        let what = format!("the log says {parts:?}");
-        until(TIMEOUT, &what, || {
+        let condition = format!("the log says {parts:?}");
+        until(TIMEOUT, &condition, || {
             let log = self.log()?;
-            let is_it = |line: &str| parts.iter().all(|part| line.contains(part));
+            let is_match = |line: &str| parts.iter().all(|part| line.contains(part));
             Ok(log
                 .get(after..)
                 .unwrap_or_default()
                 .lines()
-                .any(is_it)
+                .any(is_match)
                 .then_some(()))
         })
     }
 
     /// Returns the shell command that undoes a corruption.
-    // RENAME repair repair_command
-    fn repair(&mut self, corrupt: &Corruption, before: &Tree) -> String {
-        let known = before
+    fn repair_command(&mut self, corrupt: &Corruption, before: &Tree) -> String {
+        let original = before
             .get(corrupt.path)
-            .and_then(|shown| shown.data.clone());
-        let mut data = known.unwrap_or_else(|| "\"\"".to_owned());
+            .and_then(|znode| znode.data.clone());
+        let mut data = original.unwrap_or_else(|| "\"\"".to_owned());
         if corrupt.path == EPOCH {
             data = self.next_epoch.to_string();
             self.next_epoch += 1_000;
@@ -222,8 +219,7 @@ impl Fixture<'_> {
         format!("{verb} {} {data}\n", corrupt.path)
     }
 
-    // RENAME corrupt check_corruptions
-    fn corrupt(&mut self, all: &[Corruption]) -> Result<(), Failure> {
+    fn check_corruptions(&mut self, all: &[Corruption]) -> Result<(), Failure> {
         let before = self.tree()?;
         let mut repair = String::new();
         for corrupt in all {
@@ -243,7 +239,7 @@ impl Fixture<'_> {
                     "Nothing was changed",
                 ],
             )?;
-            repair = self.repair(corrupt, &before);
+            repair = self.repair_command(corrupt, &before);
         }
         let after = self.log()?.len();
         self.run_shell(&repair)?;
@@ -256,14 +252,14 @@ impl Fixture<'_> {
     }
 
     fn check_producer_ids_stay_unique(&mut self) -> Result<(), Failure> {
-        let before = self.cluster.admin().producer_id()?;
+        let before = self.cluster.admin().allocate_producer_id()?;
         self.run_shell("delete /latest_producer_id_block\n")?;
         // Restart the broker, so that it has to request a new block.
         let node = self.cluster.node(BROKER)?;
         node.stop()?;
         node.start()?;
         self.cluster.wait_until_formed()?;
-        let after = self.cluster.admin().producer_id()?;
+        let after = self.cluster.admin().allocate_producer_id()?;
         match after > before {
             true => Ok(()),
             false => Err(format!("producer ID {after} was allocated after {before}")),
@@ -272,9 +268,11 @@ impl Fixture<'_> {
 
     fn check_wrong_cluster_id(&mut self) -> Result<(), Failure> {
         self.cluster.node(BROKER)?.stop()?;
-        let known = self.tree()?;
-        let own = known.get(CLUSTER_ID).and_then(|shown| shown.data.clone());
-        let own = own.ok_or("the cluster has no id")?;
+        let original = self.tree()?;
+        let cluster_id = original
+            .get(CLUSTER_ID)
+            .and_then(|znode| znode.data.clone());
+        let cluster_id = cluster_id.ok_or("the cluster has no id")?;
         let another = r#"{"version":"1","id":"AAAAAAAAAAAAAAAAAAAAAA"}"#;
         let cases = [
             (
@@ -284,7 +282,7 @@ impl Fixture<'_> {
             (format!("set {CLUSTER_ID} 7\n"), "it contains a number"),
             (format!("delete {CLUSTER_ID}\n"), "it does not exist"),
         ];
-        for (commands, says) in cases {
+        for (commands, message) in cases {
             self.run_shell(&commands)?;
             let before = self.tree()?;
             let after = self.log()?.len();
@@ -293,13 +291,13 @@ impl Fixture<'_> {
             until(TIMEOUT, "the broker has stopped by itself", || {
                 Ok((!node.is_alive()).then_some(()))
             })?;
-            self.until_logged(after, &[says, "Nothing was changed"])?;
+            self.until_logged(after, &[message, "Nothing was changed"])?;
             let now = self.tree()?;
             if now != before {
-                return Err(format!("{says}: the tree was {before:?} and is {now:?}"));
+                return Err(format!("{message}: the tree was {before:?} and is {now:?}"));
             }
         }
-        self.run_shell(&format!("create {CLUSTER_ID} {own}\n"))?;
+        self.run_shell(&format!("create {CLUSTER_ID} {cluster_id}\n"))?;
         self.cluster.launch()
     }
 }
@@ -309,11 +307,5 @@ fn contents(tree: &Tree) -> Vec<(&String, &Option<String>)> {
     let others = tree
         .iter()
         .filter(|(path, _)| !ELECTION_ZNODES.contains(&path.as_str()));
-    others.map(|(path, shown)| (path, &shown.data)).collect()
+    others.map(|(path, znode)| (path, &znode.data)).collect()
 }
-// RENAME all says message
-// RENAME all what condition
-// RENAME all is_it is_match
-// RENAME all known original
-// RENAME all shown znode
-// RENAME all own cluster_id

@@ -12,7 +12,7 @@ use std::time::Duration;
 pub use compare::{Difference, IntendedDifference, differences};
 
 use crate::Failure;
-use crate::harness::brokers::Kind;
+use crate::harness::brokers::BrokerKind;
 use crate::harness::cluster::{Admin, Cluster, Layout, NewTopic, until};
 use crate::report::Outcome;
 use crate::tools::{Java, Tree};
@@ -20,8 +20,7 @@ use crate::tools::{Java, Tree};
 const TIMEOUT: Duration = Duration::from_secs(60);
 /// The broker that is killed and restarted. It is not the controller, because broker 0 starts
 /// first.
-// RENAME VICTIM KILLED_BROKER
-const VICTIM: i32 = 2;
+const KILLED_BROKER: i32 = 2;
 
 /// Intentional differences from Kafka's znodes.
 pub const INTENDED_DIFFERENCES: [IntendedDifference; 5] = [
@@ -91,7 +90,7 @@ const STEPS: [Step; 6] = [
 ];
 
 impl<'a> Fixture<'a> {
-    fn begin(kind: &Kind, shell: &'a Java) -> Result<Self, Failure> {
+    fn begin(kind: &BrokerKind, shell: &'a Java) -> Result<Self, Failure> {
         let mut cluster = Cluster::prepare(kind, &Layout::in_zookeeper(3, 1))?;
         for id in cluster.brokers() {
             cluster.node(id)?.start()?;
@@ -107,34 +106,37 @@ impl<'a> Fixture<'a> {
     fn tree(&mut self) -> Result<Tree, Failure> {
         let connect = self.cluster.zookeeper()?.connect();
         until(TIMEOUT, "the tree can be shown", || {
-            self.shell.tree(&connect).map(Some)
+            self.shell.read_znode_tree(&connect).map(Some)
         })
     }
 
     /// Waits until a znode's data contains every string in `expected`.
-    fn until_znode_contains(&mut self, path: &str, wanted: &[&str]) -> Result<(), Failure> {
+    fn until_znode_contains(&mut self, path: &str, expected: &[&str]) -> Result<(), Failure> {
         let connect = self.cluster.zookeeper()?.connect();
         let mut last = String::new();
-        let found = until(TIMEOUT, path, || {
+        let result = until(TIMEOUT, path, || {
             last = self.shell.run_shell(&connect, &format!("get {path}\n"))?;
-            let there = wanted.iter().all(|part| last.contains(part));
-            Ok(there.then_some(()))
+            let matches = expected.iter().all(|part| last.contains(part));
+            Ok(matches.then_some(()))
         });
-        found.map_err(|why| format!("{why}; last seen {last}"))
+        result.map_err(|reason| format!("{reason}; last seen {last}"))
     }
 }
 
 fn change_topics(fixture: &mut Fixture<'_>) -> Result<(), Failure> {
     let admin = fixture.cluster.admin();
-    let orders = NewTopic::placed("orders", &[&[0, 1, 2], &[1, 2, 0], &[2, 0, 1]])
+    let orders = NewTopic::with_assignment("orders", &[&[0, 1, 2], &[1, 2, 0], &[2, 0, 1]])
         .with("min.insync.replicas", "2")
         .with("retention.ms", "-1");
     admin.create(&orders)?;
-    admin.create(&NewTopic::placed("with.dots_1", &[&[1, 2], &[2, 1]]))?;
-    admin.create(&NewTopic::placed("gone", &[&[0], &[1]]))?;
-    admin.set_topic("orders", "cleanup.policy", "compact")?;
-    admin.set_cluster("message.max.bytes", "2000000")?;
-    admin.set_broker(1, "log.cleaner.threads", "2")?;
+    admin.create(&NewTopic::with_assignment(
+        "with.dots_1",
+        &[&[1, 2], &[2, 1]],
+    ))?;
+    admin.create(&NewTopic::with_assignment("gone", &[&[0], &[1]]))?;
+    admin.set_topic_config("orders", "cleanup.policy", "compact")?;
+    admin.set_cluster_config("message.max.bytes", "2000000")?;
+    admin.set_broker_config(1, "log.cleaner.threads", "2")?;
     admin.delete("gone")?;
     fixture.until_gone("/brokers/topics", "gone")
 }
@@ -151,12 +153,12 @@ impl Fixture<'_> {
 }
 
 fn allocate_producer_id(fixture: &mut Fixture<'_>) -> Result<(), Failure> {
-    let asked = fixture.cluster.node(1)?.bootstrap();
-    Admin::of(vec![asked]).producer_id().map(drop)
+    let address = fixture.cluster.node(1)?.bootstrap();
+    Admin::of(vec![address]).allocate_producer_id().map(drop)
 }
 
 fn kill_broker(fixture: &mut Fixture<'_>) -> Result<(), Failure> {
-    fixture.cluster.node(VICTIM)?.kill();
+    fixture.cluster.node(KILLED_BROKER)?.kill();
     let state = "/brokers/topics/orders/partitions/2/state";
     fixture.until_znode_contains(state, &["\"leader\":0"])?;
     fixture.until_znode_contains(
@@ -164,20 +166,20 @@ fn kill_broker(fixture: &mut Fixture<'_>) -> Result<(), Failure> {
         &["\"isr\":[1]"],
     )?;
     // Highwater fences the broker immediately, but its ZooKeeper session expires later.
-    fixture.until_gone("/brokers/ids", &format!(", {VICTIM}]"))
+    fixture.until_gone("/brokers/ids", &format!(", {KILLED_BROKER}]"))
 }
 
 fn restart_broker(fixture: &mut Fixture<'_>) -> Result<(), Failure> {
-    fixture.cluster.node(VICTIM)?.start()?;
+    fixture.cluster.node(KILLED_BROKER)?.start()?;
     fixture.cluster.wait_until_formed()?;
     let admin = fixture.cluster.admin();
     for topic in ["orders", "with.dots_1"] {
         until(TIMEOUT, "all replicas are in sync", || {
             let view = admin.topic(topic)?;
-            let whole = |view: &crate::harness::cluster::PartitionView| {
+            let is_in_sync = |view: &crate::harness::cluster::PartitionView| {
                 view.isr.len() == view.replicas.len()
             };
-            Ok(view.partitions.iter().all(whole).then_some(()))
+            Ok(view.partitions.iter().all(is_in_sync).then_some(()))
         })?;
     }
     Ok(())
@@ -199,11 +201,11 @@ fn stop_all_brokers(fixture: &mut Fixture<'_>) -> Result<(), Failure> {
 }
 
 /// Runs all steps on a cluster of `kind` and returns the znode tree after each.
-fn record_trees(kind: &Kind, shell: &Java) -> Result<Vec<(&'static str, Tree)>, Failure> {
+fn record_trees(kind: &BrokerKind, shell: &Java) -> Result<Vec<(&'static str, Tree)>, Failure> {
     let mut fixture = Fixture::begin(kind, shell)?;
     let mut trees = Vec::new();
-    for (name, act) in STEPS {
-        act(&mut fixture).map_err(|why| format!("{}: {name}: {why}", kind.name()))?;
+    for (name, step) in STEPS {
+        step(&mut fixture).map_err(|reason| format!("{}: {name}: {reason}", kind.name()))?;
         trees.push((name, fixture.tree()?));
     }
     Ok(trees)
@@ -224,7 +226,7 @@ pub enum Part {
 }
 
 /// Runs one part of the suite.
-pub fn run(part: Part, ours: &Kind, kafka: &Java) -> Result<Vec<Outcome>, Failure> {
+pub fn run(part: Part, ours: &BrokerKind, kafka: &Java) -> Result<Vec<Outcome>, Failure> {
     match part {
         Part::Trees => compare_trees(ours, kafka),
         Part::Corruption => corrupt::run(ours, kafka),
@@ -238,8 +240,9 @@ pub fn run(part: Part, ours: &Kind, kafka: &Java) -> Result<Vec<Outcome>, Failur
 fn create_topic(cluster: &Cluster, name: &str) -> Result<(), Failure> {
     let admin = cluster.admin();
     until(TIMEOUT, "a topic is created", || {
-        let made = admin.create(&NewTopic::spread(name, 1, 1));
-        made.or_else(|why| admin.topic(name).map(drop).map_err(|_| why))
+        let result = admin.create(&NewTopic::auto_assigned(name, 1, 1));
+        result
+            .or_else(|reason| admin.topic(name).map(drop).map_err(|_| reason))
             .map(Some)
     })
 }
@@ -253,26 +256,27 @@ fn expect_startup_failure(cluster: &mut Cluster, parts: &[&str]) -> Result<(), F
         Ok((!node.is_alive()).then_some(()))
     })?;
     let log = node.log_text();
-    let said = log.get(after..).unwrap_or_default();
-    match parts.iter().all(|part| said.contains(part)) {
+    let logged = log.get(after..).unwrap_or_default();
+    match parts.iter().all(|part| logged.contains(part)) {
         true => Ok(()),
-        false => Err(format!("expected {parts:?} in the log: {said}")),
+        false => Err(format!("expected {parts:?} in the log: {logged}")),
     }
 }
 
 /// Runs the steps on both products and compares the znodes after each.
-fn compare_trees(ours: &Kind, kafka: &Java) -> Result<Vec<Outcome>, Failure> {
-    let theirs = record_trees(&Kind::Kafka(kafka.clone()), kafka)?;
+fn compare_trees(ours: &BrokerKind, kafka: &Java) -> Result<Vec<Outcome>, Failure> {
+    let theirs = record_trees(&BrokerKind::Kafka(kafka.clone()), kafka)?;
     let ours = record_trees(ours, kafka)?;
     let mut outcomes = Vec::new();
     for ((name, kafka), (_, ours)) in theirs.iter().zip(&ours) {
         let found = differences(kafka, ours).into_iter();
-        let (meant, others): (Vec<_>, Vec<_>) = found.partition(|difference| {
-            let here = INTENDED_DIFFERENCES
+        let (intended, others): (Vec<_>, Vec<_>) = found.partition(|difference| {
+            let rules = INTENDED_DIFFERENCES
                 .iter()
-                .filter(|meant| meant.step.is_empty() || meant.step == *name);
-            here.into_iter()
-                .any(|meant| difference.is_allowed_by(meant))
+                .filter(|intended| intended.step.is_empty() || intended.step == *name);
+            rules
+                .into_iter()
+                .any(|intended| difference.is_allowed_by(intended))
         });
         let reported: Vec<String> = others.iter().map(Difference::to_string).collect();
         let result = match reported.is_empty() {
@@ -282,20 +286,9 @@ fn compare_trees(ours: &Kind, kafka: &Java) -> Result<Vec<Outcome>, Failure> {
         let name = format!(
             "after the step \"{name}\" {} znodes match Kafka's, {} fields differ on purpose",
             kafka.len(),
-            meant.len()
+            intended.len()
         );
         outcomes.push(Outcome::of(name, result));
     }
     Ok(outcomes)
 }
-// RENAME all wanted expected
-// RENAME all found result
-// RENAME all there matches
-// RENAME all asked address
-// RENAME all whole is_in_sync
-// RENAME all made result
-// RENAME all said logged
-// RENAME all meant intended
-// RENAME all here rules
-// RENAME all act step
-// RENAME all why reason

@@ -4,7 +4,7 @@
 use std::path::{Path, PathBuf};
 
 use super::{create_topic, expect_startup_failure};
-use crate::harness::brokers::Kind;
+use crate::harness::brokers::BrokerKind;
 use crate::harness::cluster::{Cluster, Layout};
 use crate::harness::process::{Output, Run};
 use crate::report::Outcome;
@@ -12,10 +12,8 @@ use crate::tools::{Java, ServerOptions};
 use crate::{Failure, target};
 
 const BROKER: i32 = 0;
-// RENAME TRUST TRUSTSTORE_SETTING
-const TRUST: &str = "zookeeper.ssl.truststore.location";
-// RENAME HOSTS HOSTNAME_CHECK_SETTING
-const HOSTS: &str = "zookeeper.ssl.endpoint.identification.algorithm";
+const TRUSTSTORE_SETTING: &str = "zookeeper.ssl.truststore.location";
+const HOSTNAME_CHECK_SETTING: &str = "zookeeper.ssl.endpoint.identification.algorithm";
 
 /// Certificates created with `openssl`, in a directory that is deleted on drop.
 struct Certificates {
@@ -24,20 +22,23 @@ struct Certificates {
 
 impl Certificates {
     fn create() -> Result<Self, Failure> {
-        let folder = target()
+        let dir = target()
             .join("brokers")
             .join(format!("certificates-{}", std::process::id()));
-        std::fs::create_dir_all(&folder).map_err(|error| error.to_string())?;
-        let made = Self { dir: folder };
+        std::fs::create_dir_all(&dir).map_err(|error| error.to_string())?;
+        let certificates = Self { dir };
         for authority in ["authority", "another"] {
-            made.create_ca(authority)?;
+            certificates.create_ca(authority)?;
         }
-        made.create_signed("server", "subjectAltName=IP:127.0.0.1")?;
-        made.create_signed("elsewhere", "subjectAltName=DNS:elsewhere.example")?;
-        made.create_signed("kafka", "extendedKeyUsage=clientAuth")?;
-        std::fs::copy(made.path("server.pem"), made.path("in-use.pem"))
-            .map_err(|error| error.to_string())?;
-        Ok(made)
+        certificates.create_signed("server", "subjectAltName=IP:127.0.0.1")?;
+        certificates.create_signed("elsewhere", "subjectAltName=DNS:elsewhere.example")?;
+        certificates.create_signed("kafka", "extendedKeyUsage=clientAuth")?;
+        std::fs::copy(
+            certificates.path("server.pem"),
+            certificates.path("in-use.pem"),
+        )
+        .map_err(|error| error.to_string())?;
+        Ok(certificates)
     }
 
     fn path(&self, name: &str) -> PathBuf {
@@ -87,8 +88,7 @@ impl Drop for Certificates {
     }
 }
 
-// RENAME line path_setting
-fn line(key: &str, path: &Path) -> String {
+fn path_setting(key: &str, path: &Path) -> String {
     format!("{key}={}", path.display())
 }
 
@@ -99,22 +99,22 @@ struct Fixture<'a> {
 }
 
 /// Starts a broker, then tests reconnection and untrusted servers. Requires `openssl`.
-pub(super) fn run(ours: &Kind, shell: &Java) -> Result<Vec<Outcome>, Failure> {
+pub(super) fn run(ours: &BrokerKind, shell: &Java) -> Result<Vec<Outcome>, Failure> {
     let certificates = Certificates::create()?;
     let authority = certificates.path("authority.pem");
     let mut layout = Layout::in_zookeeper(1, 1)
-        .with("zookeeper.ssl.client.enable=true")
-        .with(&line(TRUST, &authority))
-        .with(&line(
+        .with_setting("zookeeper.ssl.client.enable=true")
+        .with_setting(&path_setting(TRUSTSTORE_SETTING, &authority))
+        .with_setting(&path_setting(
             "zookeeper.ssl.keystore.location",
             &certificates.path("kafka.pem"),
         ))
-        .with("zookeeper.set.acl=true");
+        .with_setting("zookeeper.set.acl=true");
     layout.zookeeper_options = ServerOptions {
         settings: vec![
-            line("ssl.keyStore.location", &certificates.path("in-use.pem")),
+            path_setting("ssl.keyStore.location", &certificates.path("in-use.pem")),
             "ssl.keyStore.type=PEM".to_owned(),
-            line("ssl.trustStore.location", &authority),
+            path_setting("ssl.trustStore.location", &authority),
             "ssl.trustStore.type=PEM".to_owned(),
             "ssl.clientAuth=need".to_owned(),
         ],
@@ -152,11 +152,11 @@ impl Fixture<'_> {
     fn check_certificate_acl(&mut self) -> Result<(), Failure> {
         create_topic(&self.cluster, "orders")?;
         let connect = self.cluster.zookeeper()?.connect();
-        let asked = "getAcl /brokers/topics/orders\nls /\n";
-        let shown = self.shell.run_shell(&connect, asked)?;
-        match shown.contains("'x509,'CN=kafka\n: cdrwa\n'world,'anyone\n: r\n") {
+        let commands = "getAcl /brokers/topics/orders\nls /\n";
+        let output = self.shell.run_shell(&connect, commands)?;
+        match output.contains("'x509,'CN=kafka\n: cdrwa\n'world,'anyone\n: r\n") {
             true => Ok(()),
-            false => Err(shown),
+            false => Err(output),
         }
     }
 
@@ -172,38 +172,36 @@ impl Fixture<'_> {
     }
 
     fn trust(&mut self, name: &str) -> Result<(), Failure> {
-        let setting = line(TRUST, &self.certificates.path(name));
-        self.cluster.node(BROKER)?.set(&setting)
+        let setting = path_setting(TRUSTSTORE_SETTING, &self.certificates.path(name));
+        self.cluster.node(BROKER)?.append_setting(&setting)
     }
 
     fn check_untrusted_servers(&mut self) -> Result<(), Failure> {
         self.cluster.node(BROKER)?.stop()?;
         self.trust("another.pem")?;
-        let stranger = ["UnknownIssuer", "Check zookeeper.ssl.truststore.location"];
-        expect_startup_failure(&mut self.cluster, &stranger)?;
+        let unknown_issuer = ["UnknownIssuer", "Check zookeeper.ssl.truststore.location"];
+        expect_startup_failure(&mut self.cluster, &unknown_issuer)?;
         self.trust("missing.pem")?;
         expect_startup_failure(
             &mut self.cluster,
-            &["missing.pem", TRUST, "Name a PEM file"],
+            &["missing.pem", TRUSTSTORE_SETTING, "Name a PEM file"],
         )?;
         self.trust("authority.pem")?;
         let (from, to) = ("elsewhere.pem", "in-use.pem");
         std::fs::copy(self.certificates.path(from), self.certificates.path(to))
             .map_err(|error| error.to_string())?;
         self.restart_servers()?;
-        expect_startup_failure(&mut self.cluster, &["elsewhere.example", HOSTS])
+        expect_startup_failure(
+            &mut self.cluster,
+            &["elsewhere.example", HOSTNAME_CHECK_SETTING],
+        )
     }
 
     fn check_without_hostname_verification(&mut self) -> Result<(), Failure> {
         let node = self.cluster.node(BROKER)?;
-        node.set(&format!("{HOSTS}="))?;
+        node.append_setting(&format!("{HOSTNAME_CHECK_SETTING}="))?;
         node.start()?;
         self.cluster.wait_until_formed()?;
         create_topic(&self.cluster, "last")
     }
 }
-// RENAME all made certificates
-// RENAME all asked commands
-// RENAME all shown output
-// RENAME all stranger unknown_issuer
-// RENAME all folder dir

@@ -8,7 +8,7 @@ use types::{PartitionIndex, Timestamp, TopicId, TopicPartition};
 
 use super::super::{BatchSummary, ClusterView};
 use super::CommittedNeverChanges;
-use crate::histories::{RETAINED, Retention};
+use crate::histories::{RETENTION_TOPIC, Retention};
 
 /// Checks the single partition of the retention topic.
 #[derive(Debug, Default)]
@@ -17,8 +17,7 @@ pub(super) struct RetentionChecker {
     batches: BTreeMap<i64, ObservedBatch>,
     /// Deletions below this offset have been checked.
     start: i64,
-    // RENAME newest newest_position
-    newest: Option<Position>,
+    newest_position: Option<Position>,
     partition: Option<(TopicId, TopicPartition)>,
 }
 
@@ -32,7 +31,6 @@ struct ObservedBatch {
 }
 
 impl RetentionChecker {
-    // RENAME local known registration
     pub(super) fn check(
         &mut self,
         view: &ClusterView<'_>,
@@ -48,15 +46,17 @@ impl RetentionChecker {
         let (Some(retention), Some(image)) = (&view.retention, image) else {
             return;
         };
-        let Some(topic) = image.topic(RETAINED) else {
+        let Some(topic) = image.topic(RETENTION_TOPIC) else {
             return;
         };
         let partition = PartitionIndex(0);
         // After an unclean election, offsets are reused for other records.
-        if self.newest > Some(image.position()) || committed.is_unclean(topic.id, partition) {
+        if self.newest_position > Some(image.position())
+            || committed.is_unclean(topic.id, partition)
+        {
             return;
         }
-        self.newest = Some(image.position());
+        self.newest_position = Some(image.position());
         let name = TopicPartition {
             topic: topic.name.clone(),
             partition,
@@ -65,27 +65,30 @@ impl RetentionChecker {
             self.record_batches(view, topic.id, &name);
         }
         self.check_limits(view, retention, (topic.id, &name), violations);
-        let Some((_, known)) = topic.partitions.iter().next() else {
+        let Some((_, registration)) = topic.partitions.iter().next() else {
             return;
         };
-        let leader = view.nodes.iter().find(|node| node.id == known.leader);
-        let leads = leader.and_then(|leader| leader.replica(topic.id, &name));
-        let Some(leads) =
-            leads.filter(|it| it.isr_if_leader.is_some() && it.leader_epoch == known.leader_epoch)
-        else {
+        let leader = view
+            .nodes
+            .iter()
+            .find(|node| node.id == registration.leader);
+        let leader_replica = leader.and_then(|leader| leader.replica(topic.id, &name));
+        let Some(leader_replica) = leader_replica.filter(|it| {
+            it.isr_if_leader.is_some() && it.leader_epoch == registration.leader_epoch
+        }) else {
             return;
         };
         let members = view
             .nodes
             .iter()
-            .filter(|node| known.in_sync.contains(&node.id) && !node.has_lost_data);
+            .filter(|node| registration.in_sync.contains(&node.id) && !node.has_lost_data);
         for member in members {
             let end = member.log_end_offset(&name, &member.batches(&name));
-            if end < leads.log_start.0 {
+            if end < leader_replica.log_start.0 {
                 violations.push(format!(
                     "only committed records are deleted: {name} starts at {} on its leader {}, \
                      and ends at {end} on broker {}, which is in sync",
-                    leads.log_start, known.leader.0, member.id.0
+                    leader_replica.log_start, registration.leader.0, member.id.0
                 ));
             }
         }
@@ -104,22 +107,20 @@ impl RetentionChecker {
         }
     }
 
-    // RENAME local known observed
     fn record_batch(&mut self, batch: &BatchSummary, is_committed: bool) {
         let bytes = batch.bytes as u64;
-        let known = self.batches.entry(batch.base).or_insert(ObservedBatch {
+        let observed = self.batches.entry(batch.base).or_insert(ObservedBatch {
             bytes,
             max_timestamp: None,
         });
-        known.bytes = known.bytes.max(bytes);
-        known.max_timestamp = known
+        observed.bytes = observed.bytes.max(bytes);
+        observed.max_timestamp = observed
             .max_timestamp
             .or(is_committed.then_some(batch.max_timestamp));
     }
 
     /// Checks that the newly deleted records had expired, or that the remaining log still reaches
     /// the size limit.
-    // RENAME local known observed
     fn check_limits(
         &mut self,
         view: &ClusterView<'_>,
@@ -135,18 +136,20 @@ impl RetentionChecker {
         if start <= self.start {
             return;
         }
-        let gone = self.batches.range(self.start..start);
-        let latest = gone.filter_map(|(_, known)| known.max_timestamp).max();
+        let deleted = self.batches.range(self.start..start);
+        let latest = deleted
+            .filter_map(|(_, observed)| observed.max_timestamp)
+            .max();
         let age = latest.map_or(0, |latest| view.wall.0.saturating_sub(latest.0));
         // A node whose clock is ahead considers the records that much older.
-        let apparent_age = u128::try_from(age).unwrap_or(0) + view.clocks_ahead.as_millis();
-        let is_young = latest.is_some() && apparent_age <= retention.age_max.as_millis();
-        let left: u64 = self.batches.range(start..).map(|(_, it)| it.bytes).sum();
-        if is_young && left < retention.bytes_max {
+        let apparent_age = u128::try_from(age).unwrap_or(0) + view.max_clock_skew.as_millis();
+        let is_unexpired = latest.is_some() && apparent_age <= retention.age_max.as_millis();
+        let remaining_bytes: u64 = self.batches.range(start..).map(|(_, it)| it.bytes).sum();
+        if is_unexpired && remaining_bytes < retention.bytes_max {
             violations.push(format!(
                 "retention respects its limits: {name} now starts at {start} instead of {}. The \
-                 latest of the deleted records is {age} ms old, {left} bytes are left, and the \
-                 limits are {retention:?}",
+                 latest of the deleted records is {age} ms old, {remaining_bytes} bytes are left, \
+                 and the limits are {retention:?}",
                 self.start
             ));
         }
@@ -154,7 +157,3 @@ impl RetentionChecker {
         self.batches = self.batches.split_off(&start);
     }
 }
-// RENAME all leads leader_replica
-// RENAME all gone deleted
-// RENAME all left remaining_bytes
-// RENAME all is_young is_unexpired

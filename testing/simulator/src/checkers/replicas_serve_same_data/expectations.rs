@@ -19,7 +19,7 @@ pub(super) fn check_markers(scan: &Scan) -> Result<(), String> {
                 if let Some(&(marker, committed)) = next_marker.get(&entry.producer)
                     && committed != is_delivered
                 {
-                    let (action, outcome) = describe(is_delivered);
+                    let (action, outcome) = describe_mismatch(is_delivered);
                     return Err(format!(
                         "{action} offset {}, which is {outcome} by the marker at offset {marker}",
                         entry.offset
@@ -33,8 +33,7 @@ pub(super) fn check_markers(scan: &Scan) -> Result<(), String> {
 
 /// Returns the action and the outcome to print for a record that is wrongly delivered or wrongly
 /// hidden.
-// RENAME describe describe_mismatch
-fn describe(is_delivered: bool) -> (&'static str, &'static str) {
+fn describe_mismatch(is_delivered: bool) -> (&'static str, &'static str) {
     match is_delivered {
         true => ("delivers", "aborted"),
         false => ("hides", "committed"),
@@ -90,10 +89,9 @@ pub(super) fn visible_records(scan: &Scan) -> BTreeSet<i64> {
 /// The outcomes that scans have revealed for transactions whose producer never learned the result.
 /// The first scan determines the outcome, and all later scans must agree.
 #[derive(Debug, Default)]
-// RENAME Outcomes ObservedOutcomes
-pub(super) struct Outcomes(BTreeMap<Value, bool>);
+pub(super) struct ObservedOutcomes(BTreeMap<Value, bool>);
 
-impl Outcomes {
+impl ObservedOutcomes {
     /// Returns whether a transaction is committed, or `None` if that is unknown.
     fn is_committed(&self, transaction: Value, history: &TableHistory) -> Option<bool> {
         match history.status(transaction) {
@@ -137,7 +135,7 @@ impl Outcomes {
                 None => self.0.extend([(transaction, is_delivered)]),
                 Some(committed) if committed == is_delivered => {}
                 Some(_) => {
-                    let (action, outcome) = describe(is_delivered);
+                    let (action, outcome) = describe_mismatch(is_delivered);
                     return Err(format!("{action} offset {offset}, which was {outcome}"));
                 }
             }

@@ -46,7 +46,7 @@ fn scan(history: &TableHistory, records: &[(i64, bool)], last_stable: i64) -> Sc
     });
     Scan {
         broker: BrokerId(1),
-        partition: (TABLE, 0),
+        partition: (TABLE_TOPIC, 0),
         last_stable,
         entries: entries.collect(),
     }
@@ -77,10 +77,10 @@ fn scan_must_show_newest_committed_value() {
         let history = history(&[(VALUE, Committed), second]);
         let scan = scan(&history, records, last_stable);
         let result = ReplicasServeSameData::default().check_scan(&scan, &history);
-        let found = result.err().unwrap_or_default();
+        let message = result.err().unwrap_or_default();
         assert!(
-            found.contains(violation) && found.is_empty() == violation.is_empty(),
-            "{second:?} {records:?} {last_stable}: {found}"
+            message.contains(violation) && message.is_empty() == violation.is_empty(),
+            "{second:?} {records:?} {last_stable}: {message}"
         );
     }
 }
@@ -131,7 +131,10 @@ fn replicas_may_differ_only_in_compaction_progress() {
         (None, false),
     ] {
         let scans = [(BrokerId(1), Some(&full)), (BrokerId(2), other.as_ref())];
-        assert_eq!(compare(scans.into_iter(), 4).is_ok(), is_same, "{other:?}");
+        assert_eq!(
+            compare_scans(scans.into_iter(), 4).is_ok(),
+            is_same,
+            "{other:?}"
+        );
     }
 }
-// RENAME all found message

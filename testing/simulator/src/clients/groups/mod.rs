@@ -195,19 +195,19 @@ impl State {
     fn schedule_within(
         &mut self,
         now: Instant,
-        most: Duration,
+        max_delay: Duration,
         caller: Caller,
         out: &mut Vec<Output>,
     ) {
-        let at = now + self.random.between(Duration::from_micros(10), most);
+        let at = now + self.random.between(Duration::from_micros(10), max_delay);
         self.next += 1;
         self.due.insert((at, self.next), caller);
         out.push(Output::WakeAt(at));
     }
 
-    fn count_error(&mut self, purpose: &RequestKind, error: &str) {
-        let purpose = format!("{purpose:?}");
-        let name = purpose.split([' ', '{']).next().unwrap_or_default();
+    fn count_error(&mut self, kind: &RequestKind, error: &str) {
+        let kind = format!("{kind:?}");
+        let name = kind.split([' ', '{']).next().unwrap_or_default();
         *self
             .observed
             .errors
@@ -215,8 +215,8 @@ impl State {
             .or_default() += 1;
     }
 
-    fn report_violation(&mut self, what: String) {
-        self.observed.contradictions.push(what);
+    fn report_violation(&mut self, violation: String) {
+        self.observed.contradictions.push(violation);
     }
 
     /// Resets a consumer, so that it rejoins as a new member.
@@ -247,10 +247,10 @@ impl State {
                 .entry((generation, partition))
                 .or_insert(member.clone());
             if *owner != member {
-                let what = format!(
+                let violation = format!(
                     "generation {generation}: {owner} and {member} own partition {partition}"
                 );
-                self.report_violation(what);
+                self.report_violation(violation);
             }
         }
     }
@@ -296,7 +296,6 @@ impl State {
 }
 
 impl GroupWorkload {
-    // RENAME local place target
     fn send_next_request(
         &self,
         state: &mut State,
@@ -304,14 +303,14 @@ impl GroupWorkload {
         caller: Caller,
         out: &mut Vec<Output>,
     ) {
-        let Some((purpose, frame, place)) = self.next_request(state, caller) else {
+        let Some((kind, frame, target)) = self.next_request(state, caller) else {
             return state.schedule_within(now.instant, self.settings.pause_max, caller, out);
         };
         state.next += 1;
         let id = CallId(state.next);
-        state.in_flight.insert(id, (caller, purpose));
+        state.in_flight.insert(id, (caller, kind));
         let lane = caller.map_or(0, |number| u8::try_from(number % 200 + 1).unwrap_or(0));
-        let (peer, endpoint) = place;
+        let (peer, endpoint) = target;
         out.push(Output::Call(Call {
             id,
             peer,
@@ -327,22 +326,22 @@ impl GroupWorkload {
         &self,
         state: &mut State,
         caller: Caller,
-        purpose: &RequestKind,
+        kind: &RequestKind,
         response: Bytes,
     ) -> Result<(), ErrorCode> {
-        match purpose {
+        match kind {
             RequestKind::Create => {
                 requests::decode_create_topic(response)?;
                 state.created = true;
             }
             RequestKind::Find => {
-                let found = requests::decode_find_coordinator(response)?;
+                let coordinator = requests::decode_find_coordinator(response)?;
                 match caller.and_then(|number| state.consumers.get_mut(number)) {
                     Some(consumer) => {
-                        consumer.coordinator = Some(found);
+                        consumer.coordinator = Some(coordinator);
                         consumer.phase = Phase::Join;
                     }
-                    None => state.coordinator = Some(found),
+                    None => state.coordinator = Some(coordinator),
                 }
             }
             RequestKind::Join => state.on_joined(caller, response)?,
@@ -365,8 +364,8 @@ impl GroupWorkload {
             } => {
                 requests::decode_commit(response)?;
                 state.observed.commits += 1;
-                let held = state.reads.on_commit(*to);
-                state.observed.contradictions.extend(held);
+                let confirmed = state.reads.on_commit(*to);
+                state.observed.contradictions.extend(confirmed);
                 let acknowledged = state
                     .observed
                     .acknowledged
@@ -391,8 +390,8 @@ impl GroupWorkload {
     }
 
     /// Updates a caller's state after an error.
-    fn on_error(&self, state: &mut State, caller: Caller, purpose: &RequestKind, error: ErrorCode) {
-        state.count_error(purpose, error.name());
+    fn on_error(&self, state: &mut State, caller: Caller, kind: &RequestKind, error: ErrorCode) {
+        state.count_error(kind, error.name());
         let Some(number) = caller else {
             state.coordinator = None;
             return;
@@ -405,7 +404,7 @@ impl GroupWorkload {
                 }
             }
             // After any other error, the result of a commit is unknown.
-            _ if matches!(purpose, RequestKind::Commit { .. }) => state.reset_member(number),
+            _ if matches!(kind, RequestKind::Commit { .. }) => state.reset_member(number),
             _ => {
                 if let Some(consumer) = state.consumers.get_mut(number) {
                     consumer.phase = Phase::FindCoordinator;
@@ -420,11 +419,11 @@ impl Node for GroupWorkload {
         let mut state = self.state();
         match event {
             Event::CallCompleted(id, outcome) => {
-                let Some((caller, purpose)) = state.in_flight.remove(&id) else {
+                let Some((caller, kind)) = state.in_flight.remove(&id) else {
                     return;
                 };
                 let outcome = match outcome {
-                    Ok(answer) => self.on_response(&mut state, caller, &purpose, answer.frame),
+                    Ok(response) => self.on_response(&mut state, caller, &kind, response.frame),
                     Err(
                         CallError::Refused
                         | CallError::Disconnected
@@ -438,7 +437,7 @@ impl Node for GroupWorkload {
                     RETRY_BACKOFF_MAX
                 };
                 if let Err(error) = outcome {
-                    self.on_error(&mut state, caller, &purpose, error);
+                    self.on_error(&mut state, caller, &kind, error);
                 }
                 state.schedule_within(now.instant, pause, caller, out);
             }
@@ -465,11 +464,3 @@ impl Node for GroupWorkload {
         }
     }
 }
-// RENAME all most max_delay
-// RENAME all purpose kind
-// RENAME all what violation
-// RENAME all given assigned
-// RENAME all found coordinator
-// RENAME all held confirmed
-// RENAME all answer response
-// RENAME all place index

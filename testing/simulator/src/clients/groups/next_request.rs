@@ -7,15 +7,13 @@ use types::BrokerId;
 use super::{Caller, GroupWorkload, Phase, RequestKind, State, requests};
 
 impl GroupWorkload {
-    // RENAME any_broker random_broker
-    fn any_broker(&self, state: &mut State) -> Option<(BrokerId, Endpoint)> {
-        let place = usize::try_from(state.random.below(self.bootstrap.len() as u64)).unwrap_or(0);
-        let endpoint = self.bootstrap.get(place).cloned()?;
-        Some((BrokerId(i32::try_from(place).unwrap_or(0) + 1), endpoint))
+    fn random_broker(&self, state: &mut State) -> Option<(BrokerId, Endpoint)> {
+        let index = usize::try_from(state.random.below(self.bootstrap.len() as u64)).unwrap_or(0);
+        let endpoint = self.bootstrap.get(index).cloned()?;
+        Some((BrokerId(i32::try_from(index).unwrap_or(0) + 1), endpoint))
     }
 
     /// Returns a caller's next request and its target, or `None` to skip this turn.
-    // RENAME local place target
     pub(super) fn next_request(
         &self,
         state: &mut State,
@@ -24,29 +22,29 @@ impl GroupWorkload {
         let topic = &self.settings.topic;
         let Some(number) = caller else {
             if !state.created {
-                let any = self.any_broker(state)?;
+                let any = self.random_broker(state)?;
                 return Some((
                     RequestKind::Create,
                     requests::create_topic(topic, self.settings.partitions),
                     any,
                 ));
             }
-            let Some(place) = state.coordinator.clone() else {
+            let Some(target) = state.coordinator.clone() else {
                 return Some((
                     RequestKind::Find,
                     requests::find_coordinator(),
-                    self.any_broker(state)?,
+                    self.random_broker(state)?,
                 ));
             };
             let acknowledged = state.observed.acknowledged.clone();
             let stable = state.random.below(2) == 0;
             let frame = requests::fetch_offsets(topic, self.settings.partitions, stable);
-            let from = place.0;
-            return Some((RequestKind::Read { acknowledged, from }, frame, place));
+            let from = target.0;
+            return Some((RequestKind::Read { acknowledged, from }, frame, target));
         };
         let consumer = state.consumers.get(number)?;
         let (member, generation) = (consumer.member.clone(), consumer.generation);
-        let Some(place) = consumer
+        let Some(target) = consumer
             .coordinator
             .clone()
             .filter(|_| consumer.phase != Phase::FindCoordinator)
@@ -54,25 +52,25 @@ impl GroupWorkload {
             return Some((
                 RequestKind::Find,
                 requests::find_coordinator(),
-                self.any_broker(state)?,
+                self.random_broker(state)?,
             ));
         };
         match &consumer.phase {
             Phase::FindCoordinator | Phase::Join => {
-                Some((RequestKind::Join, requests::join(&member, topic), place))
+                Some((RequestKind::Join, requests::join(&member, topic), target))
             }
             Phase::Sync { members } => {
-                let given = assignments(members, self.settings.partitions);
+                let assigned = assignments(members, self.settings.partitions);
                 Some((
                     RequestKind::Sync,
-                    requests::sync(&member, generation, &given),
-                    place,
+                    requests::sync(&member, generation, &assigned),
+                    target,
                 ))
             }
             Phase::Stable => {
                 let partitions = consumer.partitions.clone();
                 self.stable_member_request(state, number, &member, generation, &partitions)
-                    .map(|(purpose, frame)| (purpose, frame, place))
+                    .map(|(kind, frame)| (kind, frame, target))
             }
         }
     }
@@ -112,9 +110,9 @@ impl GroupWorkload {
                 requests::heartbeat(member, generation),
             )),
             _ => {
-                let place =
+                let index =
                     usize::try_from(state.random.below(partitions.len() as u64)).unwrap_or(0);
-                let partition = *partitions.get(place)?;
+                let partition = *partitions.get(index)?;
                 let to = state.consumers.get(number)?.coordinator.as_ref()?.0;
                 state.next_offset += 1;
                 let offset = state.next_offset;
@@ -145,11 +143,11 @@ impl GroupWorkload {
         }
         let partition = i32::try_from(state.random.below(4)).ok()?;
         let frame = requests::commit(&member, generation, &self.settings.topic, partition, 0);
-        let purpose = RequestKind::LateCommit {
+        let kind = RequestKind::LateCommit {
             generation,
             now: newest,
         };
-        Some((purpose, frame))
+        Some((kind, frame))
     }
 }
 
@@ -158,17 +156,14 @@ fn assignments(members: &[String], partitions: i32) -> Vec<(String, String)> {
     if members.is_empty() {
         return Vec::new();
     }
-    let mut given: Vec<(String, String)> = members
+    let mut assigned: Vec<(String, String)> = members
         .iter()
         .map(|member| (member.clone(), String::new()))
         .collect();
-    for (partition, place) in (0..partitions).zip((0..members.len()).cycle()) {
-        if let Some((_, text)) = given.get_mut(place) {
+    for (partition, index) in (0..partitions).zip((0..members.len()).cycle()) {
+        if let Some((_, text)) = assigned.get_mut(index) {
             text.push_str(&format!("{partition} "));
         }
     }
-    given
+    assigned
 }
-// RENAME all place index
-// RENAME all purpose kind
-// RENAME all given assigned

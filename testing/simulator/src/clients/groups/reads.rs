@@ -29,35 +29,35 @@ impl CommittedReads {
         acknowledged: &BTreeMap<i32, i64>,
     ) {
         self.count += 1;
-        let mut behind = Vec::new();
+        let mut stale = Vec::new();
         for (partition, offset) in offsets {
             let latest = self.latest.entry(*partition).or_insert(-1);
-            let reported = acknowledged.get(partition).copied().unwrap_or(-1);
+            let committed = acknowledged.get(partition).copied().unwrap_or(-1);
             if *offset < *latest {
-                behind.push(format!(
+                stale.push(format!(
                     "partition {partition}: read {latest} first and {offset} later, from broker {}",
                     from.0
                 ));
             }
-            if *offset < reported {
-                behind.push(format!(
-                    "partition {partition}: {reported} was acknowledged, and {offset} read from \
+            if *offset < committed {
+                stale.push(format!(
+                    "partition {partition}: {committed} was acknowledged, and {offset} read from \
                      broker {}",
                     from.0
                 ));
             }
             *latest = (*latest).max(*offset);
         }
-        match behind.is_empty() {
+        match stale.is_empty() {
             true => self.suspicions.clear(),
-            false => self.suspicions.entry(from).or_default().append(&mut behind),
+            false => self.suspicions.entry(from).or_default().append(&mut stale),
         }
     }
 
     /// Handles a commit that a broker accepted. This proves that the broker is the coordinator, so
     /// its suspected violations are confirmed and returned.
-    pub(super) fn on_commit(&mut self, by: BrokerId) -> Vec<String> {
-        self.suspicions.remove(&by).unwrap_or_default()
+    pub(super) fn on_commit(&mut self, broker: BrokerId) -> Vec<String> {
+        self.suspicions.remove(&broker).unwrap_or_default()
     }
 
     /// Returns the suspected violations that have not been cleared.
@@ -104,6 +104,3 @@ mod tests {
         assert_eq!(reads.unresolved().count(), 4);
     }
 }
-// RENAME all by broker
-// RENAME all behind stale
-// RENAME all reported committed

@@ -23,8 +23,7 @@ use types::BrokerId;
 const GROUP: &str = "readers";
 
 /// Returns the highest version of a request that does not require topic IDs.
-// RENAME version_of request_version
-fn version_of<R: Request>() -> i16 {
+fn request_version<R: Request>() -> i16 {
     R::KEY.versions().highest.min(match R::NAME {
         "OffsetCommitRequest" | "OffsetFetchRequest" => 9,
         _ => i16::MAX,
@@ -34,11 +33,11 @@ fn version_of<R: Request>() -> i16 {
 fn encode<R: Request>(request: &R) -> Frame {
     // The correlation ID is constant because each connection has one request in flight. The
     // requests built here always encode successfully.
-    encode_request(version_of::<R>(), 1, Some("consumer"), request).unwrap_or_default()
+    encode_request(request_version::<R>(), 1, Some("consumer"), request).unwrap_or_default()
 }
 
 fn decode<R: Request>(response: Bytes) -> Result<R::Response, ErrorCode> {
-    let decoded = decode_response::<R>(version_of::<R>(), response);
+    let decoded = decode_response::<R>(request_version::<R>(), response);
     decoded
         .map(|(_, response)| response)
         .map_err(|_| ErrorCode::CorruptMessage)
@@ -92,16 +91,16 @@ pub(super) fn find_coordinator() -> Frame {
 
 pub(super) fn decode_find_coordinator(response: Bytes) -> Result<(BrokerId, Endpoint), ErrorCode> {
     let response = decode::<FindCoordinatorRequest>(response)?;
-    let found = response
+    let coordinator = response
         .coordinators
         .first()
         .ok_or(ErrorCode::UnknownServerError)?;
-    check_error_code(found.error_code)?;
-    let port = u16::try_from(found.port).map_err(|_| ErrorCode::UnknownServerError)?;
+    check_error_code(coordinator.error_code)?;
+    let port = u16::try_from(coordinator.port).map_err(|_| ErrorCode::UnknownServerError)?;
     Ok((
-        BrokerId(found.node_id),
+        BrokerId(coordinator.node_id),
         Endpoint {
-            host: found.host.to_string(),
+            host: coordinator.host.to_string(),
             port,
         },
     ))
@@ -154,8 +153,8 @@ pub(super) fn decode_join(response: Bytes) -> Result<JoinResult, (ErrorCode, Str
     })
 }
 
-pub(super) fn sync(member: &str, generation: i32, given: &[(String, String)]) -> Frame {
-    let assignments = given
+pub(super) fn sync(member: &str, generation: i32, assigned: &[(String, String)]) -> Frame {
+    let assignments = assigned
         .iter()
         .map(|(member, partitions)| SyncGroupRequestAssignment {
             member_id: text(member),
@@ -274,5 +273,3 @@ pub(super) fn decode_offsets(response: Bytes) -> Result<BTreeMap<i32, i64>, Erro
     }
     Ok(offsets)
 }
-// RENAME all found coordinator
-// RENAME all given assigned

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use history::Value;
 
-use super::{FinishedTransaction, LEDGER, Ledger, TransactionOutcome};
+use super::{FinishedTransaction, LEDGER_TOPIC, Ledger, TransactionOutcome};
 
 impl Ledger {
     /// Compares the final read with the transaction outcomes, and returns the violations.
@@ -17,11 +17,11 @@ impl Ledger {
             }
         }
         let mut newest: BTreeMap<u32, Option<i64>> = BTreeMap::new();
-        for written in &self.transactions {
-            let is_there = self.check_transaction(written, &counts, &mut violations);
-            let newest = newest.entry(written.value.0).or_default();
-            if is_there && written.offset.is_some() {
-                *newest = written.offset;
+        for transaction in &self.transactions {
+            let is_visible = self.check_transaction(transaction, &counts, &mut violations);
+            let newest = newest.entry(transaction.value.0).or_default();
+            if is_visible && transaction.offset.is_some() {
+                *newest = transaction.offset;
             }
         }
         for (number, offset) in &self.offsets {
@@ -38,31 +38,34 @@ impl Ledger {
     }
 
     /// Checks that a transaction is atomic. Returns whether any of its records are visible.
-    // RENAME local there visible_count
     fn check_transaction(
         &self,
-        written: &FinishedTransaction,
+        transaction: &FinishedTransaction,
         counts: &BTreeMap<(Value, i32), usize>,
         violations: &mut Vec<String>,
     ) -> bool {
-        let there = |partition: &i32| counts.get(&(written.value, *partition)).copied();
-        let all = written
+        let visible_count = |partition: &i32| counts.get(&(transaction.value, *partition)).copied();
+        let all = transaction
             .counts
             .iter()
-            .all(|(partition, count)| there(partition) == Some(*count));
-        let none = written
+            .all(|(partition, count)| visible_count(partition) == Some(*count));
+        let none = transaction
             .counts
             .keys()
-            .all(|partition| there(partition).is_none());
-        let is_right = match written.outcome {
+            .all(|partition| visible_count(partition).is_none());
+        let is_atomic = match transaction.outcome {
             TransactionOutcome::Committed => all,
             TransactionOutcome::Aborted => none,
             TransactionOutcome::Unknown => all || none,
         };
-        if !is_right {
-            let seen: Vec<_> = written.counts.keys().map(|it| (*it, there(it))).collect();
+        if !is_atomic {
+            let visible: Vec<_> = transaction
+                .counts
+                .keys()
+                .map(|it| (*it, visible_count(it)))
+                .collect();
             violations.push(format!(
-                "all or nothing: {written:?}, but its partitions have {seen:?}"
+                "all or nothing: {transaction:?}, but its partitions have {visible:?}"
             ));
         }
         !none
@@ -73,13 +76,13 @@ impl Ledger {
         for (partition, delivered) in &self.delivered {
             let last = self.final_read.get(partition).into_iter().flatten();
             let last: BTreeMap<i64, Value> = last.copied().collect();
-            let gone = delivered
+            let missing = delivered
                 .iter()
                 .find(|(offset, value)| last.get(offset) != Some(value));
-            if let Some((offset, value)) = gone {
+            if let Some((offset, value)) = missing {
                 violations.push(format!(
-                    "read_committed: {LEDGER}-{partition} delivered {value:?} at offset {offset}, \
-                     which is not committed"
+                    "read_committed: {LEDGER_TOPIC}-{partition} delivered {value:?} at offset \
+                     {offset}, which is not committed"
                 ));
             }
         }
@@ -90,10 +93,9 @@ impl Ledger {
 mod tests {
     use super::*;
 
-    // RENAME local there visible
     fn ledger(
-        ending: TransactionOutcome,
-        there: &[(i32, i64)],
+        outcome: TransactionOutcome,
+        visible: &[(i32, i64)],
         offset: Option<i64>,
     ) -> Vec<String> {
         let value = Value(1, 7);
@@ -102,9 +104,9 @@ mod tests {
             value,
             counts: BTreeMap::from([(0, 1), (1, 1)]),
             offset: Some(7),
-            outcome: ending,
+            outcome,
         });
-        for (partition, at) in there {
+        for (partition, at) in visible {
             let records = ledger.final_read.entry(*partition).or_default();
             records.push((*at, value));
         }
@@ -113,40 +115,30 @@ mod tests {
     }
 
     #[test]
-    // RENAME local there visible
     fn partially_visible_transaction_is_violation() {
-        let whole = [(0, 3), (1, 4)];
-        for (ending, there, offset, wrong) in [
-            (TransactionOutcome::Committed, &whole[..], Some(7), 0),
-            (TransactionOutcome::Committed, &whole[..1], Some(7), 1),
+        let complete = [(0, 3), (1, 4)];
+        for (outcome, visible, offset, expected) in [
+            (TransactionOutcome::Committed, &complete[..], Some(7), 0),
+            (TransactionOutcome::Committed, &complete[..1], Some(7), 1),
             (
                 TransactionOutcome::Committed,
                 &[(0, 3), (0, 4), (1, 4)],
                 Some(7),
                 1,
             ),
-            (TransactionOutcome::Committed, &whole[..], None, 1),
+            (TransactionOutcome::Committed, &complete[..], None, 1),
             (TransactionOutcome::Aborted, &[], None, 0),
             (TransactionOutcome::Aborted, &[], Some(7), 1),
-            (TransactionOutcome::Unknown, &whole[..], Some(7), 0),
+            (TransactionOutcome::Unknown, &complete[..], Some(7), 0),
             (TransactionOutcome::Unknown, &[], None, 0),
-            (TransactionOutcome::Unknown, &whole[1..], Some(7), 1),
+            (TransactionOutcome::Unknown, &complete[1..], Some(7), 1),
         ] {
-            let found = ledger(ending, there, offset);
+            let violations = ledger(outcome, visible, offset);
             assert_eq!(
-                found.len(),
-                wrong,
-                "{ending:?} {there:?} {offset:?}: {found:?}"
+                violations.len(),
+                expected,
+                "{outcome:?} {visible:?} {offset:?}: {violations:?}"
             );
         }
     }
 }
-// RENAME all written transaction
-// RENAME all is_there is_visible
-// RENAME all is_right is_atomic
-// RENAME all seen visible
-// RENAME all gone missing
-// RENAME all ending outcome
-// RENAME all whole complete
-// RENAME all wrong expected
-// RENAME all found violations

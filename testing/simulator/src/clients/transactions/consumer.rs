@@ -50,17 +50,21 @@ fn malformed(error: impl std::fmt::Display) -> Failure {
 }
 
 /// Decodes the response to a fetch of one partition at offset `from`.
-// RENAME consume decode_committed_fetch
-pub(super) fn consume(response: FetchResponse, from: i64) -> Result<FetchedData, Failure> {
+pub(super) fn decode_committed_fetch(
+    response: FetchResponse,
+    from: i64,
+) -> Result<FetchedData, Failure> {
     check_error_code(response.error_code)?;
     let mut partitions = response.responses.into_iter().flat_map(|it| it.partitions);
     let partition = partitions
         .next()
         .ok_or_else(|| missing_field("partition"))?;
     check_error_code(partition.error_code)?;
-    let mut begins: BTreeMap<i64, Vec<ProducerId>> = BTreeMap::new();
+    let mut aborted_by_first_offset: BTreeMap<i64, Vec<ProducerId>> = BTreeMap::new();
     for transaction in partition.aborted_transactions.unwrap_or_default() {
-        let producers = begins.entry(transaction.first_offset).or_default();
+        let producers = aborted_by_first_offset
+            .entry(transaction.first_offset)
+            .or_default();
         producers.push(ProducerId(transaction.producer_id));
     }
     let (mut entries, mut end) = (Vec::new(), None);
@@ -71,7 +75,7 @@ pub(super) fn consume(response: FetchResponse, from: i64) -> Result<FetchedData,
         let header = *batch.header();
         let producer = header.producer_id;
         end = Some(header.next_offset().0);
-        while let Some(first) = begins.first_entry()
+        while let Some(first) = aborted_by_first_offset.first_entry()
             && *first.key() <= header.last_offset().0
         {
             aborted.extend(first.remove());
@@ -108,4 +112,3 @@ pub(super) fn consume(response: FetchResponse, from: i64) -> Result<FetchedData,
         end,
     })
 }
-// RENAME all begins aborted_by_first_offset

@@ -8,7 +8,7 @@ use environment::CallError;
 use protocol::ErrorCode;
 
 use super::consumer::{Content, FetchedData};
-use super::{LEDGER, wire};
+use super::{LEDGER_TOPIC, wire};
 use crate::clients::wire::{decode_list_offsets, list_latest_offset};
 use crate::clients::{ClientRequest, Context, Failure, Leader, PartitionKey, Task, TaskAction};
 
@@ -38,7 +38,7 @@ impl LedgerReader {
 
     pub(in crate::clients) fn tailing(partition: i32) -> Self {
         Self {
-            partition: (Arc::from(LEDGER), partition),
+            partition: (Arc::from(LEDGER_TOPIC), partition),
             position: 0,
             is_final: false,
             end: None,
@@ -52,22 +52,22 @@ impl LedgerReader {
         let end = fetched.end.unwrap_or(0);
         if fetched.last_stable > fetched.high_watermark || end > fetched.last_stable.max(0) {
             context.shared.report_violation(format!(
-                "read_committed: {LEDGER}-{partition} returned records up to {end}, with the last \
-                 stable offset {} and the high watermark {}",
+                "read_committed: {LEDGER_TOPIC}-{partition} returned records up to {end}, with the \
+                 last stable offset {} and the high watermark {}",
                 fetched.last_stable, fetched.high_watermark
             ));
         }
-        if let (Some(asked), Some((answered, stable))) = (self.last_target, self.stable)
-            && asked == answered
+        if let (Some(target), Some((responder, stable))) = (self.last_target, self.stable)
+            && target == responder
             && fetched.last_stable < stable
         {
             context.shared.report_violation(format!(
-                "the last stable offset never goes back: {LEDGER}-{partition} had {stable} at \
-                 {asked:?}, and has {} now",
+                "the last stable offset never goes back: {LEDGER_TOPIC}-{partition} had {stable} \
+                 at {target:?}, and has {} now",
                 fetched.last_stable
             ));
         }
-        self.stable = self.last_target.map(|asked| (asked, fetched.last_stable));
+        self.stable = self.last_target.map(|target| (target, fetched.last_stable));
         for entry in fetched.entries {
             let Content::Record {
                 value,
@@ -79,12 +79,13 @@ impl LedgerReader {
             };
             let offset = entry.offset;
             let Some(value) = value else {
-                let violation = format!("{LEDGER}-{partition} has no value at offset {offset}");
+                let violation =
+                    format!("{LEDGER_TOPIC}-{partition} has no value at offset {offset}");
                 context.shared.report_violation(violation);
                 continue;
             };
             let ledger = &mut context.shared.ledger;
-            ledger.deliver(partition, offset, value);
+            ledger.record_delivery(partition, offset, value);
             if self.is_final {
                 let last = ledger.final_read.entry(partition).or_default();
                 last.push((offset, value));
@@ -108,7 +109,7 @@ impl Task for LedgerReader {
         let frame = match self.is_final && self.end.is_none() {
             true => list_latest_offset(context.shared, &self.partition, leader.epoch),
             false => wire::fetch(
-                (LEDGER, self.partition.1),
+                (LEDGER_TOPIC, self.partition.1),
                 self.position,
                 leader.epoch,
                 FETCH_WAIT_MS,
@@ -127,15 +128,15 @@ impl Task for LedgerReader {
         outcome: Result<Bytes, CallError>,
     ) -> Duration {
         let outcome = outcome.map_err(Failure::Call);
-        let heard = if self.is_final && self.end.is_none() {
+        let result = if self.is_final && self.end.is_none() {
             outcome
                 .and_then(decode_list_offsets)
                 .map(|end| self.end = Some(end))
         } else {
-            let fetched = outcome.and_then(|answer| wire::decode_fetch(answer, self.position));
+            let fetched = outcome.and_then(|response| wire::decode_fetch(response, self.position));
             fetched.map(|fetched| self.on_fetched(context, fetched))
         };
-        match heard {
+        match result {
             Ok(()) if self.is_final => Duration::ZERO,
             Ok(()) => context
                 .random
@@ -152,7 +153,3 @@ impl Task for LedgerReader {
         }
     }
 }
-// RENAME all asked target
-// RENAME all answered responder
-// RENAME all heard result
-// RENAME all answer response

@@ -28,12 +28,11 @@ pub use replica_reader::{ReplicaReaderSettings, ScannedPartition};
 pub use script::Script;
 #[cfg(test)]
 pub(crate) use table::KeyedRecord;
-pub use table::{IDLE_PARTITION, TABLE, TABLE_PARTITIONS};
+pub use table::{IDLE_PARTITION, TABLE_PARTITIONS, TABLE_TOPIC};
 pub(crate) use table::{TableHistory, TransactionStatus};
 
 /// The topic that transactional producers write to.
-// RENAME LEDGER LEDGER_TOPIC
-pub const LEDGER: &str = "ledger";
+pub const LEDGER_TOPIC: &str = "ledger";
 pub const LEDGER_PARTITIONS: i32 = 3;
 
 /// The outcome of a transaction, as known to its producer.
@@ -74,22 +73,20 @@ pub(crate) struct Ledger {
 
 impl Ledger {
     /// Records a delivery to a `read_committed` consumer.
-    // RENAME deliver record_delivery
-    pub(crate) fn deliver(&mut self, partition: i32, offset: i64, value: Value) {
+    pub(crate) fn record_delivery(&mut self, partition: i32, offset: i64, value: Value) {
         let delivered = self.delivered.entry(partition).or_default();
         if let Some(before) = delivered.insert(offset, value)
             && before != value
         {
             self.contradictions.push(format!(
-                "read_committed: {LEDGER}-{partition} had {before:?} at offset {offset}, and has \
-                 {value:?} later"
+                "read_committed: {LEDGER_TOPIC}-{partition} had {before:?} at offset {offset}, and \
+                 has {value:?} later"
             ));
         }
     }
 }
 
 /// Returns the group that a producer commits offsets for.
-// RENAME group_of producer_group_id
-fn group_of(number: u32) -> Arc<str> {
+fn producer_group_id(number: u32) -> Arc<str> {
     format!("group-of-{number}").into()
 }

@@ -7,7 +7,7 @@ use bytes::Bytes;
 use environment::CallError;
 use types::BrokerId;
 
-use super::{group_of, wire};
+use super::{producer_group_id, wire};
 use crate::clients::{ClientRequest, Context, Failure, Task, TaskAction};
 
 const RETRY_BACKOFF: Duration = Duration::from_millis(100);
@@ -23,7 +23,7 @@ impl OffsetReader {
     pub(in crate::clients) fn new(number: u32) -> Self {
         Self {
             number,
-            group: group_of(number),
+            group: producer_group_id(number),
             coordinator: None,
             is_done: false,
         }
@@ -54,7 +54,7 @@ impl Task for OffsetReader {
         let (to, frame) = match self.coordinator {
             Some(coordinator) => (coordinator, wire::fetch_offset(&self.group)),
             None => {
-                let to = context.shared.any_broker(context.random);
+                let to = context.shared.random_broker(context.random);
                 (
                     to,
                     wire::find_coordinator(&self.group, wire::GROUP_KEY_TYPE),
@@ -74,7 +74,7 @@ impl Task for OffsetReader {
         outcome: Result<Bytes, CallError>,
     ) -> Duration {
         let outcome = outcome.map_err(Failure::Call);
-        match outcome.and_then(|answer| self.handle_response(context, answer)) {
+        match outcome.and_then(|response| self.handle_response(context, response)) {
             Ok(()) => Duration::ZERO,
             Err(failure) => {
                 context.shared.record_failure("reader of offsets", &failure);
@@ -84,4 +84,3 @@ impl Task for OffsetReader {
         }
     }
 }
-// RENAME all answer response

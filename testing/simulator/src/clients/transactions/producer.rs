@@ -14,7 +14,7 @@ use types::{BrokerId, Instant};
 use super::script::{PlannedBatch, Script};
 use super::table::{KeyedRecord, TransactionStatus};
 use super::wire::{self, ProducerIdAndEpoch, TransactionVersion};
-use super::{FinishedTransaction, TransactionOutcome, group_of};
+use super::{FinishedTransaction, TransactionOutcome, producer_group_id};
 use crate::clients::{ClientRequest, Context, Failure, Task, TaskAction};
 
 #[derive(Clone, Debug)]
@@ -61,11 +61,11 @@ struct OpenTransaction {
 impl OpenTransaction {
     /// Discards the remaining writes before an abort. Returns whether a batch may be in flight.
     fn discard_writes(&mut self) -> bool {
-        let is_under_way = |batch: &Batch| batch.bytes.is_some();
-        let is_unsure = self.batches.front().is_some_and(is_under_way);
+        let is_in_flight = |batch: &Batch| batch.bytes.is_some();
+        let may_be_in_flight = self.batches.front().is_some_and(is_in_flight);
         self.batches.clear();
         self.needs_offset_commit = false;
-        is_unsure
+        may_be_in_flight
     }
 }
 
@@ -107,7 +107,7 @@ const RETRY_TIMEOUT: Duration = Duration::from_secs(20);
 impl TransactionalProducer {
     pub(in crate::clients) fn new(settings: TransactionalProducerSettings) -> Self {
         Self {
-            group: group_of(settings.number),
+            group: producer_group_id(settings.number),
             settings,
             coordinator: None,
             group_coordinator: None,
@@ -163,7 +163,7 @@ impl TransactionalProducer {
         });
     }
 
-    fn finish(&mut self, context: &mut Context<'_>, ending: TransactionOutcome) {
+    fn finish(&mut self, context: &mut Context<'_>, result: TransactionOutcome) {
         let Some(open) = self.open.take() else {
             return;
         };
@@ -174,12 +174,12 @@ impl TransactionalProducer {
                 .ledger
                 .transactions
                 .push(FinishedTransaction {
-                    outcome: ending,
+                    outcome: result,
                     ..open.summary
                 });
             return;
         }
-        let status = match ending {
+        let status = match result {
             TransactionOutcome::Committed => TransactionStatus::Committed,
             TransactionOutcome::Aborted => TransactionStatus::Aborted,
             TransactionOutcome::Unknown => TransactionStatus::CommitRequested,
@@ -191,11 +191,11 @@ impl TransactionalProducer {
     /// Abandons the transaction without learning whether its last request took effect.
     fn give_up(&mut self, context: &mut Context<'_>) {
         let may_be_committed = self.open.as_ref().is_some_and(|it| it.may_be_committed);
-        let ending = match may_be_committed {
+        let result = match may_be_committed {
             true => TransactionOutcome::Unknown,
             false => TransactionOutcome::Aborted,
         };
-        self.finish(context, ending);
+        self.finish(context, result);
         self.identity = None;
     }
 
@@ -244,11 +244,11 @@ impl TransactionalProducer {
         let (identity, topic) = (self.identity, self.settings.script.topic());
         let (to, frame) = match self.request_kind {
             RequestKind::FindCoordinator => {
-                let to = context.shared.any_broker(context.random);
+                let to = context.shared.random_broker(context.random);
                 (to, wire::find_coordinator(id, wire::TRANSACTION_KEY_TYPE))
             }
             RequestKind::FindGroupCoordinator => {
-                let to = context.shared.any_broker(context.random);
+                let to = context.shared.random_broker(context.random);
                 (
                     to,
                     wire::find_coordinator(&self.group, wire::GROUP_KEY_TYPE),
@@ -268,14 +268,14 @@ impl TransactionalProducer {
             RequestKind::Produce => {
                 let open = self.open.as_mut()?;
                 let batch = open.batches.front_mut()?;
-                let place = (Arc::from(topic), batch.partition);
-                let leader = context.shared.leader(&place)?;
+                let key = (Arc::from(topic), batch.partition);
+                let leader = context.shared.leader(&key)?;
                 let sequence = *self.sequences.entry(batch.partition).or_default();
                 let (value, records) = (open.summary.value, &batch.records);
                 let (now, identity) = (context.now, identity?);
-                let bytes = batch
-                    .bytes
-                    .get_or_insert_with(|| wire::batch(now, value, records, identity, sequence));
+                let bytes = batch.bytes.get_or_insert_with(|| {
+                    wire::build_batch(now, value, records, identity, sequence)
+                });
                 let frame = wire::produce(version, id, (topic, batch.partition), bytes.clone());
                 (leader.broker, frame)
             }
@@ -349,11 +349,11 @@ impl TransactionalProducer {
                     self.sequences.clear();
                 }
                 let commits = self.open.as_ref().is_some_and(|open| open.commits);
-                let ending = match commits {
+                let result = match commits {
                     true => TransactionOutcome::Committed,
                     false => TransactionOutcome::Aborted,
                 };
-                self.finish(context, ending);
+                self.finish(context, result);
                 if std::mem::take(&mut self.needs_new_epoch) && version == TransactionVersion::V1 {
                     self.identity = None;
                 }
@@ -379,10 +379,10 @@ impl TransactionalProducer {
 
     fn on_failure(&mut self, context: &mut Context<'_>, failure: &Failure) -> Duration {
         context.shared.record_failure("transactor", failure);
-        let asked_for_end = self.request_kind == RequestKind::EndTxn;
+        let was_end_txn = self.request_kind == RequestKind::EndTxn;
         // With transaction version 1, a delayed `EndTxn` request could end the next transaction. A
         // new epoch avoids this documented limitation.
-        self.needs_new_epoch |= asked_for_end && self.settings.script == Script::Table;
+        self.needs_new_epoch |= was_end_txn && self.settings.script == Script::Table;
         if !matches!(failure, Failure::Unexpected(_)) && wire::is_retriable(failure) {
             match self.request_kind {
                 RequestKind::FindCoordinator
@@ -395,7 +395,7 @@ impl TransactionalProducer {
             let Some(open) = &mut self.open else {
                 return RETRY_BACKOFF;
             };
-            if asked_for_end {
+            if was_end_txn {
                 open.may_be_committed |= open.commits;
             }
             if now.since(open.since) > 2 * RETRY_TIMEOUT {
@@ -412,10 +412,10 @@ impl TransactionalProducer {
                 | ErrorCode::InvalidProducerIdMapping,
             ) => {
                 self.give_up(context);
-                let (least, most) = (Duration::from_millis(200), Duration::from_secs(8));
-                context.random.between(least, most)
+                let (min, max) = (Duration::from_millis(200), Duration::from_secs(8));
+                context.random.between(min, max)
             }
-            _ if asked_for_end || self.request_kind == RequestKind::InitProducerId => {
+            _ if was_end_txn || self.request_kind == RequestKind::InitProducerId => {
                 self.give_up(context);
                 RETRY_BACKOFF
             }
@@ -432,24 +432,24 @@ impl TransactionalProducer {
 
 impl Task for TransactionalProducer {
     fn next_action(&mut self, context: &mut Context<'_>) -> TaskAction {
-        let Some(asked) = self.choose_request(context) else {
+        let Some(kind) = self.choose_request(context) else {
             return TaskAction::Done;
         };
-        self.request_kind = asked;
+        self.request_kind = kind;
         let has_begun = self.open.as_ref().is_some_and(|open| open.has_begun);
-        if asked == RequestKind::EndTxn && !has_begun {
+        if kind == RequestKind::EndTxn && !has_begun {
             // No broker knows about the transaction.
             self.finish(context, TransactionOutcome::Aborted);
             return TaskAction::Wait(RETRY_BACKOFF);
         }
         let now = context.now.instant;
         if let Some(open) = &self.open
-            && asked == RequestKind::EndTxn
+            && kind == RequestKind::EndTxn
             && open.since > now
         {
             return TaskAction::Wait(open.since.since(now));
         }
-        let Some(ask) = self.request(context) else {
+        let Some(request) = self.request(context) else {
             context.shared.needs_metadata = true;
             let since = self.open.as_ref().map(|open| open.since);
             if since.is_some_and(|since| context.now.instant.since(since) > 2 * RETRY_TIMEOUT) {
@@ -458,9 +458,9 @@ impl Task for TransactionalProducer {
             return TaskAction::Wait(RETRY_BACKOFF);
         };
         if let Some(open) = &mut self.open {
-            open.has_begun |= !matches!(asked, RequestKind::FindGroupCoordinator);
+            open.has_begun |= !matches!(kind, RequestKind::FindGroupCoordinator);
         }
-        TaskAction::Send(ask)
+        TaskAction::Send(request)
     }
 
     fn on_response(
@@ -469,25 +469,14 @@ impl Task for TransactionalProducer {
         outcome: Result<Bytes, CallError>,
     ) -> Duration {
         let outcome = outcome.map_err(Failure::Call);
-        let heard = outcome.and_then(|answer| self.handle_response(context, answer));
-        match heard {
+        let result = outcome.and_then(|response| self.handle_response(context, response));
+        match result {
             Ok(()) if self.open.is_none() && self.request_kind == RequestKind::EndTxn => {
-                let least = Duration::from_micros(100);
-                context.random.between(least, self.settings.pause_max)
+                let min = Duration::from_micros(100);
+                context.random.between(min, self.settings.pause_max)
             }
             Ok(()) => Duration::ZERO,
             Err(failure) => self.on_failure(context, &failure),
         }
     }
 }
-// RENAME all is_under_way is_in_flight
-// RENAME all is_unsure may_be_in_flight
-// RENAME all ending result
-// RENAME all place key
-// RENAME all asked_for_end was_end_txn
-// RENAME all asked kind
-// RENAME all ask request
-// RENAME all heard result
-// RENAME all answer response
-// RENAME all least min
-// RENAME all most max

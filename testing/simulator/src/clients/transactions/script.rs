@@ -3,8 +3,8 @@
 use environment_sim::Random;
 use types::Instant;
 
-use super::table::{IDLE_PARTITION, KeyedRecord, TABLE};
-use super::{LEDGER, LEDGER_PARTITIONS};
+use super::table::{IDLE_PARTITION, KeyedRecord, TABLE_TOPIC};
+use super::{LEDGER_PARTITIONS, LEDGER_TOPIC};
 
 /// Number of distinct keys. It is large enough that many keys go several seconds without an update.
 const TABLE_KEYS: u64 = 64;
@@ -42,8 +42,8 @@ pub(super) struct PlannedTransaction {
 impl Script {
     pub(super) fn topic(self) -> &'static str {
         match self {
-            Self::Ledger => LEDGER,
-            _ => TABLE,
+            Self::Ledger => LEDGER_TOPIC,
+            _ => TABLE_TOPIC,
         }
     }
 

@@ -5,8 +5,7 @@ use std::collections::BTreeMap;
 use history::Value;
 
 /// The compacted topic that transactions write to.
-// RENAME TABLE TABLE_TOPIC
-pub const TABLE: &str = "table";
+pub const TABLE_TOPIC: &str = "table";
 /// Number of partitions of the table topic. Partition 0 is written continuously.
 pub const TABLE_PARTITIONS: i32 = 2;
 /// The partition used for long transactions. In partition 0 they would block compaction.

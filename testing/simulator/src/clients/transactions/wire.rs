@@ -23,8 +23,8 @@ use protocol::{ErrorCode, Request, decode_response, encode_request};
 use records::BatchBuilder;
 use types::{BrokerId, Now, Offset, ProducerEpoch, ProducerId};
 
-use super::LEDGER;
-use super::consumer::{FetchedData, consume};
+use super::LEDGER_TOPIC;
+use super::consumer::{FetchedData, decode_committed_fetch};
 use super::table::KeyedRecord;
 use crate::clients::Failure;
 use crate::clients::wire::{check_error_code, missing_field};
@@ -41,8 +41,7 @@ pub(super) type ProducerIdAndEpoch = (ProducerId, ProducerEpoch);
 
 /// Returns the highest version of a request that does not require topic IDs. Transaction version 1
 /// also excludes the versions that bump the epoch after each transaction.
-// RENAME version_of request_version
-fn version_of<R: Request>(version: TransactionVersion) -> i16 {
+fn request_version<R: Request>(version: TransactionVersion) -> i16 {
     R::KEY.versions().highest.min(match (R::NAME, version) {
         ("ProduceRequest", V1) => 11,
         ("ProduceRequest" | "FetchRequest", _) => 12,
@@ -56,14 +55,14 @@ fn version_of<R: Request>(version: TransactionVersion) -> i16 {
 }
 
 fn encode<R: Request>(version: TransactionVersion, request: &R) -> Frame {
-    encode_request(version_of::<R>(version), 1, Some("client"), request).unwrap_or_default()
+    encode_request(request_version::<R>(version), 1, Some("client"), request).unwrap_or_default()
 }
 
 fn decode<R: Request>(
     version: TransactionVersion,
     response: Bytes,
 ) -> Result<R::Response, Failure> {
-    decode_response::<R>(version_of::<R>(version), response)
+    decode_response::<R>(request_version::<R>(version), response)
         .map(|(_, response)| response)
         .map_err(|error| Failure::Unexpected(error.to_string()))
 }
@@ -86,10 +85,10 @@ pub(super) fn find_coordinator(key: &str, key_type: i8) -> Frame {
 
 pub(super) fn decode_find_coordinator(response: Bytes) -> Result<BrokerId, Failure> {
     let response = decode::<FindCoordinatorRequest>(V2, response)?;
-    let found = response.coordinators.first();
-    let found = found.ok_or_else(|| missing_field("coordinator"))?;
-    check_error_code(found.error_code)?;
-    Ok(BrokerId(found.node_id))
+    let coordinator = response.coordinators.first();
+    let coordinator = coordinator.ok_or_else(|| missing_field("coordinator"))?;
+    check_error_code(coordinator.error_code)?;
+    Ok(BrokerId(coordinator.node_id))
 }
 
 pub(super) fn init_producer_id(transactional_id: &str, timeout_ms: i32) -> Frame {
@@ -146,8 +145,7 @@ pub(super) fn decode_add_partition(response: Bytes) -> Result<(), Failure> {
 }
 
 /// Builds a transactional batch. All records except tombstones have the same value.
-// RENAME batch build_batch
-pub(super) fn batch(
+pub(super) fn build_batch(
     now: Now,
     value: Value,
     records: &[Option<KeyedRecord>],
@@ -233,7 +231,7 @@ pub(super) fn commit_offset(
         committed_metadata: None,
     };
     let topic = TxnOffsetCommitRequestTopic {
-        name: LEDGER.into(),
+        name: LEDGER_TOPIC.into(),
         partitions: vec![partition],
         ..TxnOffsetCommitRequestTopic::default()
     };
@@ -331,12 +329,12 @@ pub(super) fn fetch(
 }
 
 pub(super) fn decode_fetch(response: Bytes, from: i64) -> Result<FetchedData, Failure> {
-    consume(decode::<FetchRequest>(V2, response)?, from)
+    decode_committed_fetch(decode::<FetchRequest>(V2, response)?, from)
 }
 
 pub(super) fn fetch_offset(group: &str) -> Frame {
     let topic = OffsetFetchRequestTopics {
-        name: LEDGER.into(),
+        name: LEDGER_TOPIC.into(),
         partition_indexes: vec![0],
         ..OffsetFetchRequestTopics::default()
     };
@@ -377,4 +375,3 @@ pub(super) fn is_retriable(failure: &Failure) -> bool {
         Failure::Unexpected(_) => false,
     }
 }
-// RENAME all found coordinator

@@ -13,14 +13,11 @@ use crate::histories::availability::Episode;
 /// Name of the counter for partitions that were checked under a lasting fault for longer than the
 /// maximum write wait.
 pub(crate) const LIVENESS_CHECKED: &str = "liveness checked: partition with a healthy majority";
-// RENAME TWO_FAULTS TWO_FAULTS_CHECKED
-const TWO_FAULTS: &str = "liveness checked: two faults at once";
-// RENAME NO_MAJORITY SKIPPED_NO_MAJORITY
-const NO_MAJORITY: &str = "lasting fault skipped: it would leave no healthy majority";
+const TWO_FAULTS_CHECKED: &str = "liveness checked: two faults at once";
+const SKIPPED_NO_MAJORITY: &str = "lasting fault skipped: it would leave no healthy majority";
 /// Name of the counter for faults skipped because of a known limitation: a leader steps down only
 /// if its followers get no response at all.
-// RENAME SLOW_LEADER SKIPPED_SLOW_LEADER
-const SLOW_LEADER: &str =
+const SKIPPED_SLOW_LEADER: &str =
     "lasting fault skipped: a leader's links would be too slow for its writes";
 
 /// How long an episode continues after its last fault is injected. It is long enough to detect a
@@ -42,10 +39,10 @@ impl Run {
         if episodes.is_empty() {
             return;
         }
-        let places = (FIRST_PRODUCER..).zip(self.partitions());
-        let producers = places.map(|(number, place)| ProducerSettings {
+        let partitions = (FIRST_PRODUCER..).zip(self.partitions());
+        let producers = partitions.map(|(number, partition)| ProducerSettings {
             number,
-            partition: place,
+            partition,
             acks: -1,
             idempotent: true,
             batch_records_max: 2,
@@ -85,9 +82,9 @@ impl Run {
             combined.0.extend(fault.impairments(self.plan.nodes));
             let available = combined.available_partitions(&topology);
             if available.is_empty() {
-                self.count(NO_MAJORITY);
+                self.increment_counter(SKIPPED_NO_MAJORITY);
             } else if self.starves_leader(&fault) {
-                self.count(SLOW_LEADER);
+                self.increment_counter(SKIPPED_SLOW_LEADER);
             } else if self.inject_lasting_fault(&fault, end) {
                 self.check_writes(&period, checker);
                 let start = self.now();
@@ -101,10 +98,10 @@ impl Run {
             period
                 .available
                 .iter()
-                .for_each(|_| self.count(LIVENESS_CHECKED));
+                .for_each(|_| self.increment_counter(LIVENESS_CHECKED));
         }
         if injected > 1 {
-            self.count(TWO_FAULTS);
+            self.increment_counter(TWO_FAULTS_CHECKED);
         }
         // Writes must also continue while the faults are being removed.
         period.start = self.now();
@@ -124,7 +121,7 @@ impl Run {
         }
         self.end_faults();
         self.advance(Duration::from_secs(2));
-        self.wait("the cluster recovers", |run| health_problems(&run.view()));
+        self.wait_until_resolved("the cluster recovers", |run| health_problems(&run.view()));
     }
 
     fn check_writes(&mut self, period: &Period, checker: &mut WritesResume) {
@@ -135,11 +132,14 @@ impl Run {
 
     fn topology(&self) -> Topology {
         let image = self.images().0;
-        let replicas = self.partitions().into_iter().filter_map(|place| {
-            let topic = image.as_ref()?.topic(&place.0)?;
-            let replicas = topic.partition(PartitionIndex(place.1))?.replicas.iter();
+        let replicas = self.partitions().into_iter().filter_map(|partition| {
+            let topic = image.as_ref()?.topic(&partition.0)?;
+            let replicas = topic
+                .partition(PartitionIndex(partition.1))?
+                .replicas
+                .iter();
             let members = replicas.filter_map(|id| usize::try_from(id.0 - 1).ok());
-            Some((place, members.collect()))
+            Some((partition, members.collect()))
         });
         Topology {
             nodes: self.plan.nodes,
@@ -152,5 +152,3 @@ impl Run {
         }
     }
 }
-// RENAME all places partitions
-// RENAME all place partition

@@ -17,19 +17,16 @@ use records::{BatchHeader, HEADER_LEN};
 
 use super::Run;
 use crate::checkers::is_being_copied;
-use crate::clients::{TABLE, TABLE_PARTITIONS};
+use crate::clients::{TABLE_PARTITIONS, TABLE_TOPIC};
 use crate::histories::fault::TransientDiskFault;
 
 const RECOVERY_POINTS: &str = "/data/recovery-point-offset-checkpoint";
-// RENAME SECTOR SECTOR_BYTES
-const SECTOR: u64 = 512;
+const SECTOR_BYTES: u64 = 512;
 /// Maximum number of sectors in one write.
 const SECTORS_MAX: u64 = 8;
 /// The byte ranges of the base offset and the leader epoch within a batch.
-// RENAME BASE_OFFSET BASE_OFFSET_BYTES
-const BASE_OFFSET: Range<u64> = 0..8;
-// RENAME EPOCH LEADER_EPOCH_BYTES
-const EPOCH: Range<u64> = 12..16;
+const BASE_OFFSET_BYTES: Range<u64> = 0..8;
+const LEADER_EPOCH_BYTES: Range<u64> = 12..16;
 
 /// The flushed and committed part of a segment.
 struct DurableSegment {
@@ -47,23 +44,23 @@ impl DurableSegment {
     /// it would end inside a batch's base offset, length or leader epoch.
     fn clamp_length(&self, start: u64, len: u64) -> u64 {
         let end = (start + len).min(self.end());
-        let is_cut =
-            |batch: &&Range<u64>| (1..=EPOCH.end).contains(&end.saturating_sub(batch.start));
-        let cut = self.batches.iter().find(is_cut);
-        cut.map_or(end, |batch| batch.start).saturating_sub(start)
+        let is_split = |batch: &&Range<u64>| {
+            (1..=LEADER_EPOCH_BYTES.end).contains(&end.saturating_sub(batch.start))
+        };
+        let split_batch = self.batches.iter().find(is_split);
+        split_batch
+            .map_or(end, |batch| batch.start)
+            .saturating_sub(start)
     }
 }
 
 /// Returns whether a path is a segment of a log that is still in use.
-// RENAME is_live is_live_segment
-fn is_live(path: &str) -> bool {
+fn is_live_segment(path: &str) -> bool {
     path.ends_with(".log") && !path.contains("-delete") && !path.contains("-stray")
 }
 
-// RENAME batches_below batch_ranges_below
-// RENAME local found ranges
-pub(super) fn batches_below(bytes: &[u8], end: i64) -> Vec<Range<u64>> {
-    let mut found = Vec::new();
+pub(super) fn batch_ranges_below(bytes: &[u8], end: i64) -> Vec<Range<u64>> {
+    let mut ranges = Vec::new();
     let mut at = 0;
     while let Some(rest) = bytes.get(at..).filter(|rest| rest.len() >= HEADER_LEN) {
         let Ok(header) = BatchHeader::parse(rest) else {
@@ -73,15 +70,14 @@ pub(super) fn batches_below(bytes: &[u8], end: i64) -> Vec<Range<u64>> {
         if header.next_offset().0 > end || size > rest.len() || size < HEADER_LEN {
             break;
         }
-        found.push(at as u64..(at + size) as u64);
+        ranges.push(at as u64..(at + size) as u64);
         at += size;
     }
-    found
+    ranges
 }
 
 /// Reads the recovery point checkpoint of a disk.
-// RENAME recovery_points read_recovery_points
-fn recovery_points(disk: &SimDisk) -> Vec<(String, i64)> {
+fn read_recovery_points(disk: &SimDisk) -> Vec<(String, i64)> {
     let read = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
     let text = disk.inspect(Path::new(RECOVERY_POINTS), read);
     let text = text.unwrap_or_default();
@@ -97,14 +93,16 @@ fn recovery_points(disk: &SimDisk) -> Vec<(String, i64)> {
 impl Run {
     pub(super) fn is_corrupt(&self, member: usize) -> bool {
         let disk = self.cluster.simulation.disk(self.cluster.process(member));
-        disk.corrupted_files().iter().any(|(path, _)| is_live(path))
+        disk.corrupted_files()
+            .iter()
+            .any(|(path, _)| is_live_segment(path))
     }
 
     /// Returns whether a node has no corrupt file and is not rebuilding a replica of the table
     /// topic.
     pub(super) fn is_intact(&self, member: usize) -> bool {
         let disk = self.cluster.simulation.disk(self.cluster.process(member));
-        let is_copied = |partition| is_being_copied(disk, &format!("{TABLE}-{partition}"));
+        let is_copied = |partition| is_being_copied(disk, &format!("{TABLE_TOPIC}-{partition}"));
         !self.is_corrupt(member) && !(0..TABLE_PARTITIONS).any(is_copied)
     }
 
@@ -113,14 +111,13 @@ impl Run {
     }
 
     /// Describes each file that is still corrupt.
-    // RENAME local place position
     pub(super) fn corrupt_files(&self) -> Vec<String> {
         let lines = (0..self.plan.nodes).flat_map(|member| {
             let disk = self.cluster.simulation.disk(self.cluster.process(member));
-            let damaged = disk.corrupted_files().into_iter();
-            let live = damaged.filter(|(path, _)| is_live(path));
-            live.map(move |(path, place)| {
-                format!("n{}: {path} is corrupt at byte {place}", member + 1)
+            let corrupted = disk.corrupted_files().into_iter();
+            let live = corrupted.filter(|(path, _)| is_live_segment(path));
+            live.map(move |(path, position)| {
+                format!("n{}: {path} is corrupt at byte {position}", member + 1)
             })
         });
         lines.collect()
@@ -130,21 +127,19 @@ impl Run {
     /// complete.
     pub(super) fn may_corrupt(&mut self, member: usize) -> bool {
         self.clear_recovered_losses();
-        !self.plan.unclean
+        !self.plan.allows_unclean_election
             && self.data_losses.is_empty()
             && !self.is_other_node_corrupt(member)
             && self.is_fully_in_sync()
     }
 
     /// Returns the flushed and committed parts of a node's segments, for the topics in the plan.
-    // RENAME local found segments
-    // RENAME local point recovery_point
     fn durable_segments(&self, member: usize) -> Vec<DurableSegment> {
         let disk = self.cluster.simulation.disk(self.cluster.process(member));
         let replicas = self.cluster.broker(member);
         let replicas = replicas.map(|it| it.replica_views()).unwrap_or_default();
-        let mut found = Vec::new();
-        for (name, point) in recovery_points(disk) {
+        let mut segments = Vec::new();
+        for (name, recovery_point) in read_recovery_points(disk) {
             let view = replicas.iter().find(|view| view.name.to_string() == name);
             let is_planned = view.is_some_and(|view| {
                 let topics = &mut self.plan.topics.iter();
@@ -153,62 +148,65 @@ impl Run {
             let Some(view) = view.filter(|_| is_planned) else {
                 continue;
             };
-            let end = point.min(view.high_watermark.0);
+            let end = recovery_point.min(view.high_watermark.0);
             let directory = Path::new("/data").join(&name);
             for entry in disk.list(&directory).unwrap_or_default() {
                 let path = directory.join(&entry.name);
-                if !is_live(&path.to_string_lossy()) {
+                if !is_live_segment(&path.to_string_lossy()) {
                     continue;
                 }
-                let batches = disk.inspect(&path, |bytes| batches_below(bytes, end));
+                let batches = disk.inspect(&path, |bytes| batch_ranges_below(bytes, end));
                 let batches = batches.unwrap_or_default();
                 if !batches.is_empty() {
-                    found.push(DurableSegment { path, batches });
+                    segments.push(DurableSegment { path, batches });
                 }
             }
         }
-        found
+        segments
     }
 
-    pub(super) fn inject_corruption(&mut self, member: usize, trouble: TransientDiskFault) -> bool {
+    pub(super) fn inject_corruption(&mut self, member: usize, fault: TransientDiskFault) -> bool {
         if !self.may_corrupt(member) {
             return false;
         }
-        let settled = self.durable_segments(member);
-        let Some(place) = self.random_index(settled.len()) else {
+        let segments = self.durable_segments(member);
+        let Some(index) = self.random_index(segments.len()) else {
             return false;
         };
-        let segment = &settled[place];
-        let damage = match trouble {
+        let segment = &segments[index];
+        let corruption = match fault {
             TransientDiskFault::BitFlip => self.random_bit_flip(segment),
             TransientDiskFault::LostWrite => {
                 self.random_sectors(segment).map(DiskCorruption::LostWrite)
             }
             _ => self.random_misdirected_write(segment),
         };
-        let Some(damage) = damage else { return false };
+        let Some(corruption) = corruption else {
+            return false;
+        };
         let process = self.cluster.process(member);
         self.note(format!(
-            "n{}: {} has {damage:?}",
+            "n{}: {} has {corruption:?}",
             member + 1,
             segment.path.display()
         ));
-        let done = self
+        let result = self
             .cluster
             .simulation
-            .corrupt_file(process, &segment.path, &damage);
-        done.is_ok() && self.is_corrupt(member)
+            .corrupt_file(process, &segment.path, &corruption);
+        result.is_ok() && self.is_corrupt(member)
     }
 
     pub(super) fn random_index(&mut self, count: usize) -> Option<usize> {
-        let place = usize::try_from(self.random.below(count as u64)).ok()?;
-        (place < count).then_some(place)
+        let index = usize::try_from(self.random.below(count as u64)).ok()?;
+        (index < count).then_some(index)
     }
 
     fn random_bit_flip(&mut self, segment: &DurableSegment) -> Option<DiskCorruption> {
         let batch = segment.batches[self.random_index(segment.batches.len())?].clone();
         let within = self.random.below(batch.end - batch.start);
-        let is_covered = !BASE_OFFSET.contains(&within) && !EPOCH.contains(&within);
+        let is_covered =
+            !BASE_OFFSET_BYTES.contains(&within) && !LEADER_EPOCH_BYTES.contains(&within);
         let bit = u8::try_from(self.random.below(8)).ok()?;
         is_covered.then_some(DiskCorruption::BitFlip {
             position: batch.start + within,
@@ -218,31 +216,21 @@ impl Run {
 
     /// Returns a random range of sectors.
     fn random_sectors(&mut self, segment: &DurableSegment) -> Option<Range<u64>> {
-        let start = self.random.below(segment.end()) / SECTOR * SECTOR;
-        let len = segment.clamp_length(start, SECTOR * (1 + self.random.below(SECTORS_MAX)));
+        let start = self.random.below(segment.end()) / SECTOR_BYTES * SECTOR_BYTES;
+        let len = segment.clamp_length(start, SECTOR_BYTES * (1 + self.random.below(SECTORS_MAX)));
         (len > 0).then_some(start..start + len)
     }
 
     fn random_misdirected_write(&mut self, segment: &DurableSegment) -> Option<DiskCorruption> {
-        let (range, over) = (self.random_sectors(segment)?, self.random_sectors(segment)?);
-        let len = (range.end - range.start).min(over.end - over.start);
-        let len = segment.clamp_length(range.start, segment.clamp_length(over.start, len));
-        let is_apart = range.start.abs_diff(over.start) >= len;
-        (len > 0 && is_apart && segment.clamp_length(over.start, len) == len).then(|| {
+        let (range, destination) = (self.random_sectors(segment)?, self.random_sectors(segment)?);
+        let len = (range.end - range.start).min(destination.end - destination.start);
+        let len = segment.clamp_length(range.start, segment.clamp_length(destination.start, len));
+        let is_disjoint = range.start.abs_diff(destination.start) >= len;
+        (len > 0 && is_disjoint && segment.clamp_length(destination.start, len) == len).then(|| {
             DiskCorruption::Misdirected {
                 range: range.start..range.start + len,
-                to: over.start,
+                to: destination.start,
             }
         })
     }
 }
-// RENAME all damaged corrupted
-// RENAME all trouble fault
-// RENAME all settled segments
-// RENAME all damage corruption
-// RENAME all place index
-// RENAME all over destination
-// RENAME all is_apart is_disjoint
-// RENAME all is_cut is_split
-// RENAME all cut split_batch
-// RENAME all done result

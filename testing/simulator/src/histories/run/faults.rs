@@ -11,19 +11,17 @@ use types::{BrokerId, PartitionIndex};
 
 use super::network::Direction;
 use super::{Action, DataLoss, Run, Shutdown};
-use crate::clients::{AdminOperation, TABLE};
+use crate::clients::{AdminOperation, TABLE_TOPIC};
 use crate::histories::fault::{Fault, Target, TransientDiskFault};
 use crate::histories::plan::Durability;
 
 /// A node that takes longer to shut down is killed, as an operator would do.
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(20);
 /// An upper bound on the simulated duration of a history.
-// RENAME HISTORY_MAX HISTORY_DURATION_MAX
-const HISTORY_MAX: Duration = Duration::from_secs(300);
+const HISTORY_DURATION_MAX: Duration = Duration::from_secs(300);
 
 impl Run {
-    // RENAME perform perform_action
-    pub(super) fn perform(&mut self, action: Action) {
+    pub(super) fn perform_action(&mut self, action: Action) {
         match action {
             Action::InjectPlanned(number) => {
                 let fault = self.plan.faults[number].1.clone();
@@ -31,8 +29,8 @@ impl Run {
             }
             Action::Inject(fault) => self.inject_fault(&fault),
             Action::Start(member) => self.start(member),
-            Action::RestoreLinks(ways) => {
-                for (from, to) in ways {
+            Action::RestoreLinks(links) => {
+                for (from, to) in links {
                     self.cluster.simulation.heal_one_way(from, to);
                 }
             }
@@ -53,9 +51,9 @@ impl Run {
             }
             Action::ContinueRollingRestart(member) => {
                 if member < self.plan.nodes {
-                    let is_back = self.is_fully_in_sync();
-                    if is_back {
-                        self.roll(member);
+                    let is_in_sync = self.is_fully_in_sync();
+                    if is_in_sync {
+                        self.restart_and_continue_roll(member);
                     } else {
                         self.schedule(
                             Duration::from_millis(500),
@@ -64,7 +62,7 @@ impl Run {
                     }
                 }
             }
-            Action::Recreate => self.recreate(),
+            Action::Recreate => self.recreate_topic(),
             Action::CopyDisks => {
                 for member in 0..self.plan.nodes {
                     let process = self.cluster.process(member);
@@ -93,7 +91,7 @@ impl Run {
         let view = self.view();
         let image = view.newest_image();
         let (name, index) = match target {
-            Target::TableLeader(index) | Target::TableFollower(index) => (TABLE, index),
+            Target::TableLeader(index) | Target::TableFollower(index) => (TABLE_TOPIC, index),
             _ => (self.plan.topics[0].name.as_str(), 0),
         };
         let topic = image.and_then(|image| image.topic(name));
@@ -131,7 +129,7 @@ impl Run {
 
     fn inject_fault(&mut self, fault: &Fault) {
         self.note(format!("fault: {fault:?}"));
-        let done = match fault {
+        let is_injected = match fault {
             Fault::Crash(target, crash, down) => {
                 let member = self.resolve_target(*target);
                 self.crash(member, *crash, *down)
@@ -141,7 +139,7 @@ impl Run {
                 let member = self.resolve_target(*target);
                 self.stop(member, *down)
             }
-            Fault::RollingRestart => self.roll(0),
+            Fault::RollingRestart => self.restart_and_continue_roll(0),
             Fault::Pause(target, time) => {
                 let member = self.resolve_target(*target);
                 let process = self.cluster.process(member);
@@ -158,15 +156,15 @@ impl Run {
             Fault::Isolate(target, time) => self.isolate(*target, *time, Direction::Both),
             Fault::Deaf(target, time) => self.isolate(*target, *time, Direction::Inbound),
             Fault::Mute(target, time) => self.isolate(*target, *time, Direction::Outbound),
-            Fault::CutPair(one, other, time) => self.cut_pair(*one, *other, *time),
+            Fault::CutPair(one, other, time) => self.partition_pair(*one, *other, *time),
             Fault::CutFollower(time) => {
                 let (one, other) = (
                     self.resolve_target(Target::Leader),
                     self.resolve_target(Target::Follower),
                 );
-                self.cut_pair(one, other, *time)
+                self.partition_pair(one, other, *time)
             }
-            Fault::CutFollowers(time) => self.cut_followers(*time),
+            Fault::CutFollowers(time) => self.partition_followers(*time),
             Fault::Unheard(target, time) => self.cut_link_to_controller(*target, *time),
             Fault::LateProposals => self.cluster.simulation.repeat_requests() > 0,
             Fault::StaleExpansion => self.delay_expansion(),
@@ -179,17 +177,17 @@ impl Run {
                 self.degrade_network(*time);
                 true
             }
-            Fault::Disk(target, trouble) => {
+            Fault::Disk(target, disk_fault) => {
                 let member = self.resolve_target(*target);
-                self.inject_transient_disk_fault(member, *trouble)
+                self.inject_transient_disk_fault(member, *disk_fault)
             }
-            Fault::Ensemble(trouble) => self.inject_zookeeper_fault(*trouble),
+            Fault::Ensemble(disk_fault) => self.inject_zookeeper_fault(*disk_fault),
             Fault::Deposed => self.cluster.depose_controller(),
             Fault::ClockStep(..) | Fault::Drift(..) => self.inject_clock_fault(fault),
             change => self.submit_admin_change(change),
         };
-        if done {
-            self.count(fault.class());
+        if is_injected {
+            self.increment_counter(fault.class());
         }
     }
 
@@ -199,8 +197,8 @@ impl Run {
             self.resolve_target(target),
             self.resolve_target(Target::Controller),
         );
-        let way = (self.cluster.process(from), self.cluster.process(to));
-        self.cut_links(vec![way], time);
+        let link = (self.cluster.process(from), self.cluster.process(to));
+        self.partition_links(vec![link], time);
         from != to
     }
 
@@ -213,20 +211,20 @@ impl Run {
     }
 
     fn inject_clock_fault(&mut self, fault: &Fault) -> bool {
-        let (Fault::ClockStep(target, by) | Fault::Drift(target, by)) = fault else {
+        let (Fault::ClockStep(target, amount) | Fault::Drift(target, amount)) = fault else {
             return false;
         };
         let member = self.resolve_target(*target);
         let process = self.cluster.process(member);
-        let by_ms = u64::try_from(*by).unwrap_or(0);
+        let amount_ahead = u64::try_from(*amount).unwrap_or(0);
         let ahead = if matches!(fault, Fault::Drift(..)) {
-            self.cluster.simulation.set_drift(process, *by);
-            HISTORY_MAX / 1_000_000 * u32::try_from(by_ms).unwrap_or(0)
+            self.cluster.simulation.set_drift(process, *amount);
+            HISTORY_DURATION_MAX / 1_000_000 * u32::try_from(amount_ahead).unwrap_or(0)
         } else {
-            self.cluster.simulation.set_wall_error_ms(process, *by);
-            Duration::from_millis(by_ms)
+            self.cluster.simulation.set_wall_error_ms(process, *amount);
+            Duration::from_millis(amount_ahead)
         };
-        self.clocks_ahead = self.clocks_ahead.max(ahead);
+        self.max_clock_skew = self.max_clock_skew.max(ahead);
         true
     }
 
@@ -247,16 +245,16 @@ impl Run {
     /// before a disk is restored from an old copy, because that voter silently loses records that
     /// it acknowledged.
     fn are_other_voters_caught_up(&self, member: usize) -> bool {
-        if self.plan.zookeeper.is_some() || self.plan.memory.is_some() {
+        if self.plan.zookeeper.is_some() || self.plan.memory_store_faults.is_some() {
             return true;
         }
         let voters = 0..self.plan.controllers;
-        let known = |voter| self.cluster.controller(voter).map(|it| it.position());
-        let Some(newest) = voters.clone().filter_map(known).max() else {
+        let position_of = |voter| self.cluster.controller(voter).map(|it| it.position());
+        let Some(newest) = voters.clone().filter_map(position_of).max() else {
             return false;
         };
         let mut others = voters.filter(|voter| *voter != member);
-        others.all(|voter| known(voter) == Some(newest))
+        others.all(|voter| position_of(voter) == Some(newest))
     }
 
     /// Returns whether a machine may lose its unflushed data now. Each of its partitions must have
@@ -267,15 +265,15 @@ impl Run {
         // After a failed flush and a restart, later flushes report success for data that never
         // reached the disk.
         let process = self.cluster.process(member);
-        let is_to_be_replaced = self.cluster.simulation.disk(process).has_lost_pages();
-        if self.plan.durability == Durability::ProcessesOnly || is_to_be_replaced {
+        let has_lost_pages = self.cluster.simulation.disk(process).has_lost_pages();
+        if self.plan.durability == Durability::ProcessesOnly || has_lost_pages {
             return false;
         }
         self.clear_recovered_losses();
-        if self.plan.unclean {
+        if self.plan.allows_unclean_election {
             return true;
         }
-        let unreported = |(place, loss): (&usize, &DataLoss)| *place != member && !loss.is_reported;
+        let unreported = |(index, loss): (&usize, &DataLoss)| *index != member && !loss.is_reported;
         if self.data_losses.iter().any(unreported) {
             return false;
         }
@@ -292,12 +290,12 @@ impl Run {
             .iter()
             .flat_map(|topic| topic.partitions.iter());
         partitions.all(|(_, it)| {
-            let keeps = |holder: &BrokerId| {
-                let place = usize::try_from(holder.0 - 1).unwrap_or(usize::MAX);
-                place != member && !self.data_losses.contains_key(&place) && self.is_intact(place)
+            let is_complete = |holder: &BrokerId| {
+                let index = usize::try_from(holder.0 - 1).unwrap_or(usize::MAX);
+                index != member && !self.data_losses.contains_key(&index) && self.is_intact(index)
             };
             let mut holders = it.in_sync.iter().chain(&it.eligible_leaders);
-            !holders.clone().any(|holder| *holder == id) || holders.any(keeps)
+            !holders.clone().any(|holder| *holder == id) || holders.any(is_complete)
         })
     }
 
@@ -313,15 +311,14 @@ impl Run {
         self.data_losses.values().all(|loss| loss.is_reported)
     }
 
-    // RENAME local run incarnation
     pub(super) fn record_data_loss(&mut self, member: usize) {
-        let run = self.cluster.broker(member).map(|it| it.incarnation());
-        let is_informed = false;
+        let incarnation = self.cluster.broker(member).map(|it| it.incarnation());
+        let is_reported = false;
         self.data_losses.insert(
             member,
             DataLoss {
-                incarnation: run,
-                is_reported: is_informed,
+                incarnation,
+                is_reported,
             },
         );
     }
@@ -330,19 +327,17 @@ impl Run {
     /// another node has really lost data. An unregistered broker is suspected if it has no space to
     /// save its registration request. If all replicas are suspected, the last known leader is
     /// elected (KIP-966).
-    // RENAME would_be_suspected would_appear_to_lose_data
-    fn would_be_suspected(&self, member: usize) -> bool {
+    fn would_appear_to_lose_data(&self, member: usize) -> bool {
         let broker = self.cluster.broker(member);
         !self.data_losses.is_empty() && broker.is_none_or(|broker| !broker.is_registered())
     }
 
     /// Returns whether the plan allows a node to lose its page cache now, and if so records the
     /// loss.
-    // RENAME admit_page_cache_loss try_record_page_cache_loss
-    pub(super) fn admit_page_cache_loss(&mut self, member: usize) -> bool {
+    pub(super) fn try_record_page_cache_loss(&mut self, member: usize) -> bool {
         // In-sync replicas have flushed every committed record; an uncleanly elected leader may not
         // have. A corrupt marker above the recovery point would be truncated like a torn write.
-        if self.plan.durability == Durability::Flushed && !self.plan.unclean {
+        if self.plan.durability == Durability::Flushed && !self.plan.allows_unclean_election {
             return self.plan.table.is_none() || !self.is_corrupt(member);
         }
         let is_allowed = self.may_lose_unflushed(member);
@@ -360,7 +355,7 @@ impl Run {
         if crash == Crash::Process && !is_running {
             return false;
         }
-        if crash == Crash::Machine && !self.admit_page_cache_loss(member) {
+        if crash == Crash::Machine && !self.try_record_page_cache_loss(member) {
             return false;
         }
         self.stopping.remove(&member);
@@ -375,15 +370,14 @@ impl Run {
     }
 
     /// Restarts a node, and then continues the rolling restart with the next one.
-    // RENAME roll restart_and_continue_roll
-    fn roll(&mut self, member: usize) -> bool {
+    fn restart_and_continue_roll(&mut self, member: usize) -> bool {
         self.begin_shutdown(member, Duration::from_millis(100), true)
     }
 
-    fn begin_shutdown(&mut self, member: usize, down: Duration, rolls: bool) -> bool {
+    fn begin_shutdown(&mut self, member: usize, down: Duration, is_rolling: bool) -> bool {
         let process = self.cluster.process(member);
         if !self.cluster.simulation.is_running(process) || self.stopping.contains_key(&member) {
-            if rolls {
+            if is_rolling {
                 self.schedule(
                     Duration::from_secs(1),
                     Action::ContinueRollingRestart(member + 1),
@@ -391,13 +385,13 @@ impl Run {
             }
             return false;
         }
-        let part = self.cluster.component_count(member) - 1;
-        self.cluster.simulation.stop(process, part);
+        let component = self.cluster.component_count(member) - 1;
+        self.cluster.simulation.stop(process, component);
         let stopping = Shutdown {
-            part,
+            component,
             since: self.now(),
             downtime: down,
-            is_rolling: rolls,
+            is_rolling,
         };
         self.stopping.insert(member, stopping);
         true
@@ -407,15 +401,26 @@ impl Run {
         for (member, stopping) in self.stopping.clone() {
             let process = self.cluster.process(member);
             let is_late = self.now().since(stopping.since) > SHUTDOWN_TIMEOUT;
-            if self.cluster.simulation.has_stopped(process, stopping.part) || is_late {
-                if stopping.part > 0 && !is_late {
-                    let part = stopping.part - 1;
-                    self.cluster.simulation.stop(process, part);
-                    self.stopping.insert(member, Shutdown { part, ..stopping });
+            if self
+                .cluster
+                .simulation
+                .has_stopped(process, stopping.component)
+                || is_late
+            {
+                if stopping.component > 0 && !is_late {
+                    let component = stopping.component - 1;
+                    self.cluster.simulation.stop(process, component);
+                    self.stopping.insert(
+                        member,
+                        Shutdown {
+                            component,
+                            ..stopping
+                        },
+                    );
                     continue;
                 }
                 if is_late {
-                    self.count("a stop that takes too long");
+                    self.increment_counter("a stop that takes too long");
                 }
                 self.stopping.remove(&member);
                 self.cluster.crash(member, Crash::Process);
@@ -428,9 +433,13 @@ impl Run {
         }
     }
 
-    fn inject_transient_disk_fault(&mut self, member: usize, trouble: TransientDiskFault) -> bool {
+    fn inject_transient_disk_fault(
+        &mut self,
+        member: usize,
+        disk_fault: TransientDiskFault,
+    ) -> bool {
         let process = self.cluster.process(member);
-        match trouble {
+        match disk_fault {
             TransientDiskFault::Slow(time) => {
                 let (operation, flush) = (Duration::from_millis(2), Duration::from_millis(300));
                 self.slow_down_disk(member, DiskDelay { operation, flush }, time)
@@ -441,7 +450,7 @@ impl Run {
                 self.slow_down_disk(member, DiskDelay { operation, flush }, time)
             }
             // An unregistered broker may run out of space and exit right after it registers.
-            TransientDiskFault::Full(_) if self.would_be_suspected(member) => false,
+            TransientDiskFault::Full(_) if self.would_appear_to_lose_data(member) => false,
             TransientDiskFault::Full(time) => {
                 self.cluster.simulation.set_disk_space(process, 2_000);
                 self.schedule(time, Action::ClearDiskFaults(member));
@@ -453,7 +462,7 @@ impl Run {
             TransientDiskFault::Fails(operation) => self.fail_disk(member, operation),
             TransientDiskFault::BitFlip
             | TransientDiskFault::Misdirected
-            | TransientDiskFault::LostWrite => self.inject_corruption(member, trouble),
+            | TransientDiskFault::LostWrite => self.inject_corruption(member, disk_fault),
             TransientDiskFault::Gone(time) | TransientDiskFault::Stale(time) => {
                 if !self.may_lose_disk(member) {
                     return false;
@@ -461,7 +470,7 @@ impl Run {
                 self.record_data_loss(member);
                 self.stopping.remove(&member);
                 self.cluster.crash(member, Crash::Machine);
-                match (trouble, self.disk_copies.get(&member)) {
+                match (disk_fault, self.disk_copies.get(&member)) {
                     (TransientDiskFault::Stale(_), Some(copy)) => {
                         self.cluster.simulation.restore_disk(process, copy);
                     }
@@ -522,7 +531,7 @@ impl Run {
                 value: minimum.to_string(),
             }),
             Fault::ShortTopic(time) => {
-                let topic: Arc<str> = format!("short{}", self.next).into();
+                let topic: Arc<str> = format!("short{}", self.next_action_id).into();
                 self.clients.submit(AdminOperation::CreateTopic {
                     topic: topic.clone(),
                     partitions: 2,
@@ -535,26 +544,10 @@ impl Run {
                 partitions: self.plan.topics[0].partitions + 1,
                 topic,
             }),
-            Fault::DeleteRecords(share) => self.clients.delete_records((topic, 0), *share),
-            Fault::Permission(given) => self.set_permission(*given),
+            Fault::DeleteRecords(percent) => self.clients.delete_records((topic, 0), *percent),
+            Fault::Permission(is_granted) => self.set_permission(*is_granted),
             _ => return false,
         }
         true
     }
 }
-// RENAME all ways links
-// RENAME all way link
-// RENAME all trouble disk_fault
-// RENAME all done is_injected
-// RENAME all is_back is_in_sync
-// RENAME all known position_of
-// RENAME all place index
-// RENAME all is_to_be_replaced has_lost_pages
-// RENAME all keeps is_complete
-// RENAME all is_informed is_reported
-// RENAME all rolls is_rolling
-// RENAME all given is_granted
-// RENAME all share percent
-// RENAME all by amount
-// RENAME all by_ms amount_ahead
-// RENAME all part component

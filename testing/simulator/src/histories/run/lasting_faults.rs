@@ -137,7 +137,7 @@ impl Run {
             }
         }
         self.note(format!("fault: {resolved:?}"));
-        self.count(resolved.fault.class());
+        self.increment_counter(resolved.fault.class());
         true
     }
 

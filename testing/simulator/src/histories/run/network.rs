@@ -17,25 +17,22 @@ pub(super) enum Direction {
 }
 
 impl Run {
-    // RENAME cut_links partition_links
-    pub(super) fn cut_links(&mut self, ways: Vec<(ProcessId, ProcessId)>, time: Duration) {
-        for (from, to) in &ways {
+    pub(super) fn partition_links(&mut self, links: Vec<(ProcessId, ProcessId)>, time: Duration) {
+        for (from, to) in &links {
             self.cluster.simulation.partition_one_way(*from, *to);
         }
-        self.schedule(time, Action::RestoreLinks(ways));
+        self.schedule(time, Action::RestoreLinks(links));
     }
 
-    // RENAME cut_pair partition_pair
-    pub(super) fn cut_pair(&mut self, one: usize, other: usize, time: Duration) -> bool {
+    pub(super) fn partition_pair(&mut self, one: usize, other: usize, time: Duration) -> bool {
         let (from, to) = (self.cluster.process(one), self.cluster.process(other));
         if one != other {
-            self.cut_links(vec![(from, to), (to, from)], time);
+            self.partition_links(vec![(from, to), (to, from)], time);
         }
         one != other
     }
 
-    // RENAME cut_followers partition_followers
-    pub(super) fn cut_followers(&mut self, time: Duration) -> bool {
+    pub(super) fn partition_followers(&mut self, time: Duration) -> bool {
         let view = self.view();
         let partition = view.newest_image().and_then(|image| {
             let topic = image.topic(&self.plan.topics[0].name)?;
@@ -43,12 +40,12 @@ impl Run {
         });
         let follows = |id: &&BrokerId| partition.is_some_and(|it| it.leader != **id);
         let followers = partition.into_iter().flat_map(|it| &it.replicas);
-        let places = followers
+        let indexes = followers
             .filter(follows)
             .filter_map(|id| usize::try_from(id.0 - 1).ok());
-        let places: Vec<usize> = places.collect();
-        match places.as_slice() {
-            [one, other, ..] => self.cut_pair(*one, *other, time),
+        let indexes: Vec<usize> = indexes.collect();
+        match indexes.as_slice() {
+            [one, other, ..] => self.partition_pair(*one, *other, time),
             _ => false,
         }
     }
@@ -60,16 +57,16 @@ impl Run {
         let clients = with_clients.then_some(self.clients_process);
         let others = (0..self.plan.nodes).filter(|other| *other != member);
         let others: Vec<ProcessId> = others.map(|other| self.cluster.process(other)).collect();
-        let mut ways = Vec::new();
+        let mut links = Vec::new();
         for other in others.into_iter().chain(clients) {
             if direction != Direction::Outbound {
-                ways.push((other, process));
+                links.push((other, process));
             }
             if direction != Direction::Inbound {
-                ways.push((process, other));
+                links.push((process, other));
             }
         }
-        self.cut_links(ways, time);
+        self.partition_links(links, time);
         if direction == Direction::Both {
             self.partition_from_zookeeper(member, time);
         }
@@ -78,14 +75,14 @@ impl Run {
 
     pub(super) fn partition_with_bridge(&mut self, time: Duration) -> bool {
         let (bridge, half) = (self.plan.nodes - 1, (self.plan.nodes - 1) / 2);
-        let mut ways = Vec::new();
+        let mut links = Vec::new();
         for one in 0..half.max(1) {
             for other in half.max(1)..bridge {
                 let (one, other) = (self.cluster.process(one), self.cluster.process(other));
-                ways.extend([(one, other), (other, one)]);
+                links.extend([(one, other), (other, one)]);
             }
         }
-        self.cut_links(ways, time);
+        self.partition_links(links, time);
         true
     }
 
@@ -104,7 +101,7 @@ impl Run {
     }
 
     pub(super) fn degrade_network(&mut self, time: Duration) {
-        let mut chance = |most: u64| u32::try_from(self.random.below(most)).unwrap_or(0);
+        let mut chance = |max: u64| u32::try_from(self.random.below(max)).unwrap_or(0);
         let network = NetworkSettings {
             slow_per_million: chance(100_000),
             slow_max: Duration::from_millis(800),
@@ -120,6 +117,3 @@ impl Run {
         self.schedule(time, Action::RestoreNetwork);
     }
 }
-// RENAME all ways links
-// RENAME all places indexes
-// RENAME all most max

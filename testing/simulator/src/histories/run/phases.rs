@@ -8,9 +8,9 @@ use history::{Guarantees, Operation, check};
 use types::Instant;
 
 use super::{Action, Run};
-use crate::checkers::{COMPACTED, health_problems, replica_differences};
+use crate::checkers::{COMPACTED_TOPIC, health_problems, replica_differences};
 use crate::clients::{AdminOperation, GroupSettings, PartitionKey, ProducerSettings};
-use crate::histories::RETAINED;
+use crate::histories::RETENTION_TOPIC;
 use crate::histories::plan::RecreatedTopicPlan;
 
 /// Maximum time for a cluster without faults to form or recover.
@@ -27,8 +27,7 @@ const FIRST_RETAINED_PRODUCER: u32 = 3000;
 /// An upper bound on the time that a network partition delays a request.
 const REQUEST_DELAY_MAX: Duration = Duration::from_secs(20);
 
-// RENAME recreated_topic_creation create_recreated_topic_operation
-fn recreated_topic_creation() -> AdminOperation {
+fn create_recreated_topic_operation() -> AdminOperation {
     AdminOperation::CreateTopic {
         topic: RECREATED_TOPIC.into(),
         partitions: RECREATED_PARTITIONS,
@@ -59,9 +58,7 @@ impl Run {
 
     /// Waits until `problems` returns nothing. On timeout, reports the remaining problems as
     /// violations.
-    // RENAME wait wait_until_resolved
-    // RENAME local found remaining
-    pub(in crate::histories) fn wait(
+    pub(in crate::histories) fn wait_until_resolved(
         &mut self,
         phase: &str,
         mut problems: impl FnMut(&mut Self) -> Vec<String>,
@@ -71,12 +68,12 @@ impl Run {
             if self.has_violations() {
                 return;
             }
-            let found = problems(self);
-            if found.is_empty() {
+            let remaining = problems(self);
+            if remaining.is_empty() {
                 return;
             }
             if self.now() >= end {
-                for line in found {
+                for line in remaining {
                     self.report_violation(format!("{phase}: {line}"));
                 }
                 return;
@@ -89,7 +86,7 @@ impl Run {
         for member in 0..self.plan.nodes {
             self.start(member);
         }
-        self.wait("cluster formation", |run| health_problems(&run.view()));
+        self.wait_until_resolved("cluster formation", |run| health_problems(&run.view()));
         for topic in self.plan.topics.clone() {
             self.clients.submit(AdminOperation::CreateTopic {
                 topic: topic.name.as_str().into(),
@@ -99,12 +96,16 @@ impl Run {
             });
         }
         if self.plan.recreated_topic.is_some() {
-            self.clients.submit(recreated_topic_creation());
+            self.clients.submit(create_recreated_topic_operation());
         }
-        let retained = self.plan.retained.as_ref().map(|it| it.configs.clone());
+        let retained = self
+            .plan
+            .retention_topic
+            .as_ref()
+            .map(|it| it.configs.clone());
         let others = [
-            (COMPACTED, self.plan.compacted.clone()),
-            (RETAINED, retained),
+            (COMPACTED_TOPIC, self.plan.compacted_topic_configs.clone()),
+            (RETENTION_TOPIC, retained),
         ];
         for (topic, configs) in others {
             if let Some(configs) = configs {
@@ -120,7 +121,7 @@ impl Run {
         self.create_guarded_topic();
         self.create_table();
         self.create_recreated_topic();
-        self.wait("topic creation", Self::unfinished_requests);
+        self.wait_until_resolved("topic creation", Self::unfinished_requests);
     }
 
     fn unfinished_requests(&mut self) -> Vec<String> {
@@ -135,7 +136,11 @@ impl Run {
 
     pub(super) fn partitions(&self) -> Vec<PartitionKey> {
         let topics = self.plan.topics.iter();
-        let retained = self.plan.retained.iter().map(|_| (RETAINED.into(), 0));
+        let retained = self
+            .plan
+            .retention_topic
+            .iter()
+            .map(|_| (RETENTION_TOPIC.into(), 0));
         topics
             .flat_map(|topic| {
                 let name: Arc<str> = topic.name.as_str().into();
@@ -148,7 +153,7 @@ impl Run {
     fn start_clients(&mut self) {
         for (number, producer) in (1..).zip(self.plan.producers.clone()) {
             let topic = &self.plan.topics[producer.topic];
-            self.clients.produce(ProducerSettings {
+            self.clients.start_producer(ProducerSettings {
                 number,
                 partition: (topic.name.as_str().into(), producer.partition),
                 acks: producer.acks,
@@ -161,23 +166,23 @@ impl Run {
                 until: Instant::NEVER,
             });
         }
-        if let Some(again) = self.plan.recreated_topic {
-            self.start_topic_recreation(again);
+        if let Some(recreation) = self.plan.recreated_topic {
+            self.start_topic_recreation(recreation);
         }
         self.start_cleanup_topic_producers();
         self.start_transactional_clients();
         self.start_permission_probes();
         self.start_table_clients();
         self.start_recreated_topic_producers();
-        for (number, place) in (1..).zip(self.partitions()) {
+        for (number, partition) in (1..).zip(self.partitions()) {
             let rack = self.plan.follower_reads.then(|| {
                 let node = self.random.below(self.plan.nodes as u64);
                 crate::cluster::rack(usize::try_from(node).unwrap_or(0))
             });
             self.clients
-                .start_reader(&format!("reader-{number}"), place, rack);
+                .start_reader(&format!("reader-{number}"), partition, rack);
         }
-        if self.plan.group {
+        if self.plan.has_consumer_group {
             let settings = GroupSettings {
                 pause_max: Duration::from_millis(300),
                 ..GroupSettings::default()
@@ -189,10 +194,10 @@ impl Run {
     /// Starts the producers of the compacted topic and the retention topic. Plans with retention
     /// also get `acks=1` producers.
     fn start_cleanup_topic_producers(&mut self) {
-        let has_retention = self.plan.retained.is_some();
+        let has_retention = self.plan.retention_topic.is_some();
         let compacted = ProducerSettings {
             number: FIRST_COMPACTED_PRODUCER,
-            partition: (COMPACTED.into(), 0),
+            partition: (COMPACTED_TOPIC.into(), 0),
             acks: -1,
             idempotent: true,
             batch_records_max: 6,
@@ -202,13 +207,13 @@ impl Run {
             pause_max: Duration::from_millis(200),
             until: Instant::NEVER,
         };
-        if self.plan.compacted.is_some() {
-            self.clients.produce(compacted.clone());
+        if self.plan.compacted_topic_configs.is_some() {
+            self.clients.start_producer(compacted.clone());
         }
         if !has_retention {
             return;
         }
-        let hasty = |settings: &ProducerSettings| ProducerSettings {
+        let with_acks_one = |settings: &ProducerSettings| ProducerSettings {
             number: settings.number + 1,
             acks: 1,
             idempotent: false,
@@ -216,16 +221,21 @@ impl Run {
         };
         let retained = ProducerSettings {
             number: FIRST_RETAINED_PRODUCER,
-            partition: (RETAINED.into(), 0),
+            partition: (RETENTION_TOPIC.into(), 0),
             keys: None,
             tombstones: false,
             ..compacted.clone()
         };
-        let all = [hasty(&compacted), hasty(&retained), retained];
-        all.into_iter().for_each(|it| self.clients.produce(it));
+        let all = [
+            with_acks_one(&compacted),
+            with_acks_one(&retained),
+            retained,
+        ];
+        all.into_iter()
+            .for_each(|it| self.clients.start_producer(it));
         // Tell the history checker that any record may be deleted.
         let operation = Operation::Delete {
-            topic: RETAINED.into(),
+            topic: RETENTION_TOPIC.into(),
             partition: 0,
             below: i64::MAX,
         };
@@ -234,9 +244,9 @@ impl Run {
     }
 
     /// Starts the producers of the topic to be recreated, and schedules its recreation.
-    fn start_topic_recreation(&mut self, again: RecreatedTopicPlan) {
+    fn start_topic_recreation(&mut self, recreation: RecreatedTopicPlan) {
         for partition in 0..RECREATED_PARTITIONS {
-            self.clients.produce(ProducerSettings {
+            self.clients.start_producer(ProducerSettings {
                 number: FIRST_RECREATED_PRODUCER + partition.unsigned_abs(),
                 partition: (RECREATED_TOPIC.into(), partition),
                 acks: -1,
@@ -246,26 +256,25 @@ impl Run {
                 keys: None,
                 tombstones: false,
                 pause_max: Duration::from_millis(300),
-                until: self.now() + again.write_duration,
+                until: self.now() + recreation.write_duration,
             });
         }
-        self.schedule(again.recreated_after, Action::Recreate);
+        self.schedule(recreation.recreated_after, Action::Recreate);
     }
 
     /// Recreates the topic, or reschedules the recreation if a delayed request for the topic may
     /// still arrive.
-    // RENAME recreate recreate_topic
-    pub(super) fn recreate(&mut self) {
-        let quiet = self.clients.idle_since(RECREATED_TOPIC);
-        if quiet.is_none_or(|since| self.now().since(since) < REQUEST_DELAY_MAX) {
+    pub(super) fn recreate_topic(&mut self) {
+        let idle_since = self.clients.idle_since(RECREATED_TOPIC);
+        if idle_since.is_none_or(|since| self.now().since(since) < REQUEST_DELAY_MAX) {
             self.schedule(Duration::from_secs(1), Action::Recreate);
             return;
         }
-        self.count("topic made again under its name");
+        self.increment_counter("topic made again under its name");
         let topic = Arc::from(RECREATED_TOPIC);
         self.clients.submit_in_order([
             AdminOperation::DeleteTopic { topic },
-            recreated_topic_creation(),
+            create_recreated_topic_operation(),
         ]);
     }
 
@@ -284,7 +293,7 @@ impl Run {
             self.cluster.simulation.resume_paused(process);
             self.cluster.simulation.set_drift(process, 0);
             self.cluster.simulation.disk(process).clear_faults();
-            self.cancel_averted_loss(member);
+            self.cancel_untriggered_data_loss(member);
         }
         let stopping: Vec<usize> = self.stopping.keys().copied().collect();
         for member in stopping {
@@ -296,18 +305,16 @@ impl Run {
         }
     }
 
-    // RENAME local found problems
     fn await_recovery(&mut self) {
-        self.wait("recovery", |run| {
-            let mut found = health_problems(&run.view());
-            found.extend(run.corrupt_files());
-            found
+        self.wait_until_resolved("recovery", |run| {
+            let mut problems = health_problems(&run.view());
+            problems.extend(run.corrupt_files());
+            problems
         });
         self.clients.stop_producers();
-        self.wait("client shutdown", Self::unfinished_requests);
+        self.wait_until_resolved("client shutdown", Self::unfinished_requests);
     }
 
-    // RENAME local found contradictions
     fn read_and_verify(&mut self) {
         if self.has_violations() {
             return;
@@ -315,37 +322,32 @@ impl Run {
         if let Some(group) = &self.group {
             group.stop_committing();
         }
-        for place in self.partitions() {
-            self.clients.start_final_read("last", place);
+        for partition in self.partitions() {
+            self.clients.start_final_read("last", partition);
         }
         self.read_transactions();
-        self.wait("final read", Self::unfinished_requests);
+        self.wait_until_resolved("final read", Self::unfinished_requests);
         // A fetch that hangs on a silent connection has to time out first.
-        self.wait("replicas become equal", |run| {
+        self.wait_until_resolved("replicas become equal", |run| {
             replica_differences(&run.view())
         });
         self.compare_replicas();
-        let promises = Guarantees {
-            committed_survives: !self.plan.unclean,
-            only_requests_delete: true,
+        let guarantees = Guarantees {
+            committed_records_survive: !self.plan.allows_unclean_election,
+            deletes_only_on_request: true,
             ..Guarantees::default()
         };
-        let report = check(&self.recorder.entries(), &promises);
+        let report = check(&self.recorder.entries(), &guarantees);
         for anomaly in report.anomalies {
             self.report_violation(anomaly.to_string());
         }
         self.outcome.violations.extend(self.clients.violations());
         self.check_transactions();
-        self.count_permission_uses();
+        self.count_authorization_results();
         self.check_audit_log();
         if let Some(group) = &self.group {
-            let found = group.observed().contradictions;
-            self.outcome.violations.extend(found);
+            let contradictions = group.observed().contradictions;
+            self.outcome.violations.extend(contradictions);
         }
     }
 }
-// RENAME all again recreation
-// RENAME all place partition
-// RENAME all hasty with_acks_one
-// RENAME all quiet idle_since
-// RENAME all promises guarantees

@@ -6,31 +6,29 @@ use std::time::Duration;
 use environment::Disk;
 
 use super::Run;
-use crate::checkers::RECREATED;
+use crate::checkers::RECREATED_COMPACTED_TOPIC;
 use crate::clients::{AdminOperation, ProducerSettings};
 
 const FIRST_PRODUCER: u32 = 7000;
-// RENAME SEGMENT SEGMENT_ROLL_INTERVAL
-const SEGMENT: Duration = Duration::from_secs(1);
+const SEGMENT_ROLL_INTERVAL: Duration = Duration::from_secs(1);
 /// Long enough for the first compaction to finish.
 const WRITE_DURATION: Duration = Duration::from_secs(9);
 
 impl Run {
-    // RENAME recreated_topic create_compacted_topic_operation
-    fn recreated_topic(&self) -> AdminOperation {
-        let segment_ms = SEGMENT.as_millis().to_string();
+    fn create_compacted_topic_operation(&self) -> AdminOperation {
+        let segment_ms = SEGMENT_ROLL_INTERVAL.as_millis().to_string();
         let settings = [("cleanup.policy", "compact"), ("segment.ms", &*segment_ms)];
         AdminOperation::CreateTopic {
-            topic: RECREATED.into(),
+            topic: RECREATED_COMPACTED_TOPIC.into(),
             partitions: 1,
             replication_factor: 3,
-            configs: self.plan.configs_with(&settings),
+            configs: self.plan.topic_configs_with(&settings),
         }
     }
 
     pub(super) fn create_recreated_topic(&self) {
         if self.plan.recreates_compacted {
-            self.clients.submit(self.recreated_topic());
+            self.clients.submit(self.create_compacted_topic_operation());
         }
     }
 
@@ -43,7 +41,7 @@ impl Run {
         let until = self.now() + WRITE_DURATION;
         let slow = ProducerSettings {
             number: FIRST_PRODUCER,
-            partition: (RECREATED.into(), 0),
+            partition: (RECREATED_COMPACTED_TOPIC.into(), 0),
             // Use acks=0, because the history checker cannot distinguish offsets of the old and the
             // new topic.
             acks: 0,
@@ -55,14 +53,14 @@ impl Run {
             pause_max: Duration::from_millis(200),
             until,
         };
-        self.clients.produce(ProducerSettings {
+        self.clients.start_producer(ProducerSettings {
             number: FIRST_PRODUCER + 1,
             batch_records_max: 40,
             padding_max: 200,
-            until: self.now() + SEGMENT,
+            until: self.now() + SEGMENT_ROLL_INTERVAL,
             ..slow.clone()
         });
-        self.clients.produce(slow);
+        self.clients.start_producer(slow);
         self.recreate_until = Some(until);
     }
 
@@ -72,18 +70,18 @@ impl Run {
         if self.recreate_until.is_none_or(|until| until < self.now()) {
             return;
         }
-        let directory = Path::new("/data").join(format!("{RECREATED}-0"));
+        let directory = Path::new("/data").join(format!("{RECREATED_COMPACTED_TOPIC}-0"));
         let mut files = (0..self.plan.nodes).flat_map(|member| {
             let disk = self.cluster.simulation.disk(self.cluster.process(member));
             disk.list(&directory).unwrap_or_default()
         });
         if files.any(|file| file.name.ends_with(".log.deleted")) {
             self.recreate_until = None;
-            self.count("a compacted topic recreated during a cleaning");
-            let topic = RECREATED.into();
+            self.increment_counter("a compacted topic recreated during a cleaning");
+            let topic = RECREATED_COMPACTED_TOPIC.into();
             self.clients.submit_in_order([
                 AdminOperation::DeleteTopic { topic },
-                self.recreated_topic(),
+                self.create_compacted_topic_operation(),
             ]);
         }
     }

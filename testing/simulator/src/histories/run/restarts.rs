@@ -8,13 +8,12 @@ use environment::Disk;
 use environment_sim::{Crash, DiskCorruption};
 use records::{BatchHeader, HEADER_LEN};
 
-use super::corruption::batches_below;
+use super::corruption::batch_ranges_below;
 use super::table::transactional_partitions;
 use super::{Action, Run};
 use crate::histories::{Fault, Target, TransientDiskFault};
 
-// RENAME directory partition_directory
-fn directory((topic, partition): (&str, i32)) -> PathBuf {
+fn partition_directory((topic, partition): (&str, i32)) -> PathBuf {
     Path::new("/data").join(format!("{topic}-{partition}"))
 }
 
@@ -27,7 +26,7 @@ fn committed_markers(segment: &[u8], high_watermark: i64) -> Vec<Range<u64>> {
         let bytes = segment.get(usize::try_from(batch.start).ok()?..)?;
         BatchHeader::parse(bytes).ok()
     };
-    let batches = batches_below(segment, high_watermark);
+    let batches = batch_ranges_below(segment, high_watermark);
     let markers = batches.windows(3).filter_map(|neighbours| {
         let (previous, batch) = (header(&neighbours[0])?, header(&neighbours[1])?);
         let is_marker = batch.is_control() && batch.record_count > 0;
@@ -39,7 +38,7 @@ fn committed_markers(segment: &[u8], high_watermark: i64) -> Vec<Range<u64>> {
 impl Run {
     /// Kills the broker and remounts its volume.
     pub(super) fn remount(&mut self, member: usize, down: Duration) -> bool {
-        if !self.admit_page_cache_loss(member) {
+        if !self.try_record_page_cache_loss(member) {
             return false;
         }
         self.stopping.remove(&member);
@@ -56,19 +55,23 @@ impl Run {
             0 => self.crash(member, Crash::Process, down),
             _ => self.stop(member, down),
         };
-        self.losing_indexes.extend(is_stopping.then_some(member));
+        self.pending_index_losses
+            .extend(is_stopping.then_some(member));
         is_stopping
     }
 
     /// Deletes the `*index` files of the transactional partitions if [`Self::lose_indexes`]
     /// scheduled it.
     pub(super) fn delete_lost_indexes(&mut self, member: usize) {
-        if !self.losing_indexes.remove(&member) {
+        if !self.pending_index_losses.remove(&member) {
             return;
         }
         let process = self.cluster.process(member);
         let disk = self.cluster.simulation.disk(process).clone();
-        for directory in transactional_partitions().into_iter().map(directory) {
+        for directory in transactional_partitions()
+            .into_iter()
+            .map(partition_directory)
+        {
             let files = disk.files_below(&directory).into_iter();
             for path in files.filter(|path| path.ends_with("index")) {
                 if let Err(error) = self.cluster.simulation.lose_file(process, Path::new(&path)) {
@@ -105,7 +108,7 @@ impl Run {
             return false;
         };
         let records = marker.start + HEADER_LEN as u64..marker.end;
-        let damage = DiskCorruption::BitFlip {
+        let corruption = DiskCorruption::BitFlip {
             position: records.start + self.random.below(records.end - records.start),
             bit: u8::try_from(self.random.below(8)).unwrap_or(0),
         };
@@ -113,11 +116,11 @@ impl Run {
         if !self.crash(member, Crash::Process, down) {
             return false;
         }
-        let damaged = self
+        let result = self
             .cluster
             .simulation
-            .corrupt_file(process, &path, &damage);
-        damaged.is_ok()
+            .corrupt_file(process, &path, &corruption);
+        result.is_ok()
     }
 
     fn segments_with_markers(&self, member: usize) -> Vec<(PathBuf, Vec<Range<u64>>)> {
@@ -129,10 +132,10 @@ impl Run {
             let replica = replicas
                 .iter()
                 .find(|it| (it.name.topic.as_str(), it.name.partition.0) == partition)?;
-            let names = disk.list(&directory(partition)).ok()?.into_iter();
+            let names = disk.list(&partition_directory(partition)).ok()?.into_iter();
             let names = names.map(|entry| entry.name);
             let active = names.filter(|name| name.ends_with(".log")).max()?;
-            let path = directory(partition).join(active);
+            let path = partition_directory(partition).join(active);
             let end = replica.high_watermark.0;
             let markers = disk.inspect(&path, |bytes| committed_markers(bytes, end))?;
             (!markers.is_empty()).then_some((path, markers))
@@ -140,5 +143,3 @@ impl Run {
         segments.collect()
     }
 }
-// RENAME all damage corruption
-// RENAME all damaged result

@@ -15,8 +15,7 @@ const CATCHES_UP_AT: Duration = Duration::from_millis(2_000);
 const LOSES_RECORDS_AT: Duration = Duration::from_millis(2_400);
 /// How long the request is delayed: long enough for the follower to register again, but shorter
 /// than the leader's session timeout.
-// RENAME DELAY REQUEST_DELAY
-const DELAY: Duration = Duration::from_millis(1_400);
+const REQUEST_DELAY: Duration = Duration::from_millis(1_400);
 const DOWNTIME: Duration = Duration::from_millis(50);
 
 impl Run {
@@ -31,13 +30,13 @@ impl Run {
         let restart = Fault::Crash(follower_node, Crash::Process, DOWNTIME);
         // After a machine crash the follower could not register before its old session expires.
         let remount = Fault::Disk(follower_node, TransientDiskFault::Remounted(DOWNTIME));
-        let cut = |time| Fault::CutPair(follower, leader, time);
+        let partition_link = |time| Fault::CutPair(follower, leader, time);
         let steps = [
             (Duration::ZERO, restart),
-            (Duration::ZERO, cut(CATCHES_UP_AT)),
-            (CATCHES_UP_AT, Fault::Unheard(leader_node, DELAY)),
+            (Duration::ZERO, partition_link(CATCHES_UP_AT)),
+            (CATCHES_UP_AT, Fault::Unheard(leader_node, REQUEST_DELAY)),
             (LOSES_RECORDS_AT, remount),
-            (LOSES_RECORDS_AT, cut(DELAY)),
+            (LOSES_RECORDS_AT, partition_link(REQUEST_DELAY)),
         ];
         for (after, fault) in steps {
             self.schedule(after, Action::Inject(fault));
@@ -50,8 +49,8 @@ impl Run {
     fn leader_and_follower_other_than(&self, excluded: usize) -> Option<(usize, usize)> {
         let view = self.view();
         let member = |id: BrokerId| {
-            let found = view.nodes.iter().position(|node| node.id == id);
-            found.filter(|member| *member != excluded)
+            let index = view.nodes.iter().position(|node| node.id == id);
+            index.filter(|member| *member != excluded)
         };
         let topics = view.newest_image()?.topics().iter();
         let mut partitions = topics.flat_map(|topic| topic.partitions.iter());
@@ -67,5 +66,3 @@ impl Run {
         })
     }
 }
-// RENAME all found index
-// RENAME all cut partition_link

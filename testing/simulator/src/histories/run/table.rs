@@ -7,32 +7,31 @@ use types::BrokerId;
 
 use super::Run;
 use crate::clients::{
-    AdminOperation, IDLE_PARTITION, LEDGER, LEDGER_PARTITIONS, ReplicaReaderSettings,
-    ScannedPartition, Script, TABLE, TABLE_PARTITIONS, TransactionalProducerSettings,
+    AdminOperation, IDLE_PARTITION, LEDGER_PARTITIONS, LEDGER_TOPIC, ReplicaReaderSettings,
+    ScannedPartition, Script, TABLE_PARTITIONS, TABLE_TOPIC, TransactionalProducerSettings,
 };
 use crate::histories::table::LongTransaction;
 
 /// The producer number of the first table producer.
 const FIRST_PRODUCER: u32 = 6000;
-// RENAME BUSY BUSY_PARTITION
-const BUSY: ScannedPartition = (TABLE, 0);
+const BUSY_PARTITION: ScannedPartition = (TABLE_TOPIC, 0);
 
 /// Returns the scanned partitions other than [`BUSY_PARTITION`].
 fn other_partitions() -> impl Iterator<Item = ScannedPartition> {
-    let ledger = (0..LEDGER_PARTITIONS).map(|partition| (LEDGER, partition));
-    ledger.chain([(TABLE, IDLE_PARTITION)])
+    let ledger = (0..LEDGER_PARTITIONS).map(|partition| (LEDGER_TOPIC, partition));
+    ledger.chain([(TABLE_TOPIC, IDLE_PARTITION)])
 }
 
 /// Returns the partitions that transactions write to.
 pub(super) fn transactional_partitions() -> Vec<ScannedPartition> {
-    other_partitions().chain([BUSY]).collect()
+    other_partitions().chain([BUSY_PARTITION]).collect()
 }
 
 impl Run {
     pub(super) fn create_table(&self) {
         if let Some(table) = &self.plan.table {
             self.clients.submit(AdminOperation::CreateTopic {
-                topic: TABLE.into(),
+                topic: TABLE_TOPIC.into(),
                 partitions: TABLE_PARTITIONS,
                 replication_factor: table.replication_factor,
                 configs: table.configs.clone(),
@@ -55,18 +54,20 @@ impl Run {
                 (script, true, 2 * short)
             }
         }));
-        for (number, (script, is_old, timeout)) in (FIRST_PRODUCER..).zip(producers) {
+        for (number, (script, uses_v1, timeout)) in (FIRST_PRODUCER..).zip(producers) {
             self.clients
                 .start_transactional_producer(TransactionalProducerSettings {
                     number,
                     transactional_id: Arc::from(format!("table-{number}")),
-                    uses_transaction_v1: is_old,
+                    uses_transaction_v1: uses_v1,
                     timeout,
                     pause_max: Duration::from_millis(1_000),
                     script,
                 });
         }
-        let rotation: Vec<_> = other_partitions().flat_map(|it| [BUSY, it]).collect();
+        let rotation: Vec<_> = other_partitions()
+            .flat_map(|it| [BUSY_PARTITION, it])
+            .collect();
         self.start_replica_readers(&rotation, Duration::from_millis(1_200), false);
     }
 
@@ -78,7 +79,7 @@ impl Run {
     ) {
         for (member, id) in (0..self.plan.nodes).zip(1..) {
             let process = self.cluster.process(member);
-            self.clients.scan_replicas(ReplicaReaderSettings {
+            self.clients.start_replica_reader(ReplicaReaderSettings {
                 broker: BrokerId(id),
                 disk: self.cluster.simulation.disk(process).clone(),
                 partitions: partitions.to_vec(),
@@ -96,12 +97,11 @@ impl Run {
         let partitions = transactional_partitions();
         self.scan_checker.discard_scans();
         self.start_replica_readers(&partitions, Duration::from_millis(100), true);
-        self.wait("replicas serve the same data", |run| {
+        self.wait_until_resolved("replicas serve the same data", |run| {
             run.scan_checker.differences(&run.view(), &partitions)
         });
         if self.scan_checker.has_exemptions() {
-            self.count("a replica that may have missed tombstones");
+            self.increment_counter("a replica that may have missed tombstones");
         }
     }
 }
-// RENAME all is_old uses_v1

@@ -12,18 +12,18 @@ const LOST_ONE_IN: u64 = 60;
 
 impl Run {
     /// Injects a ZooKeeper fault. Returns whether it had an effect.
-    pub(super) fn inject_zookeeper_fault(&mut self, trouble: ZookeeperFault) -> bool {
+    pub(super) fn inject_zookeeper_fault(&mut self, fault: ZookeeperFault) -> bool {
         if self.plan.zookeeper.is_none() {
             return false;
         }
-        match trouble {
+        match fault {
             ZookeeperFault::Expired(target) => {
                 let member = self.resolve_target(target);
                 let process = self.cluster.process(member);
                 let simulation = &mut self.cluster.simulation;
                 let clients = simulation.zookeeper_clients(process);
                 for client in &clients {
-                    simulation.with_zookeeper(|ensemble, now| ensemble.expire(now, *client));
+                    simulation.with_zookeeper(|zookeeper, now| zookeeper.expire(now, *client));
                 }
                 !clients.is_empty()
             }
@@ -43,12 +43,12 @@ impl Run {
                 };
                 let simulation = &mut self.cluster.simulation;
                 let removed = simulation
-                    .with_zookeeper(|ensemble, now| ensemble.write_as_operator(now, &[delete]));
+                    .with_zookeeper(|zookeeper, now| zookeeper.write_as_operator(now, &[delete]));
                 removed.is_ok()
             }
             ZookeeperFault::LosesReplies(time) => {
                 let simulation = &mut self.cluster.simulation;
-                simulation.with_zookeeper(|ensemble, _| ensemble.set_breaks(LOST_ONE_IN));
+                simulation.with_zookeeper(|zookeeper, _| zookeeper.set_breaks(LOST_ONE_IN));
                 self.schedule(time, Action::RestoreZookeeper);
                 true
             }
@@ -61,7 +61,7 @@ impl Run {
             return false;
         }
         let (process, until) = (self.cluster.process(member), self.now() + time);
-        let reached = !self
+        let was_connected = !self
             .cluster
             .simulation
             .zookeeper_clients(process)
@@ -69,12 +69,12 @@ impl Run {
         self.cluster
             .simulation
             .partition_from_zookeeper(process, until);
-        reached
+        was_connected
     }
 
     fn set_majority(&mut self, has_majority: bool) {
         let simulation = &mut self.cluster.simulation;
-        simulation.with_zookeeper(|ensemble, now| ensemble.set_majority(now, has_majority));
+        simulation.with_zookeeper(|zookeeper, now| zookeeper.set_majority(now, has_majority));
     }
 
     /// Restores the ZooKeeper majority and the plan's normal message loss rate.
@@ -84,9 +84,6 @@ impl Run {
         };
         self.set_majority(true);
         let simulation = &mut self.cluster.simulation;
-        simulation.with_zookeeper(|ensemble, _| ensemble.set_breaks(model.breaks_one_in));
+        simulation.with_zookeeper(|zookeeper, _| zookeeper.set_breaks(model.breaks_one_in));
     }
 }
-// RENAME all trouble fault
-// RENAME all ensemble zookeeper
-// RENAME all reached was_connected

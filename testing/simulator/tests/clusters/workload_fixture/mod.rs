@@ -86,12 +86,12 @@ impl WorkloadFixture {
         for member in 0..NODES {
             cluster.start(member).expect("the node starts");
         }
-        let own = |(key, value): &(&str, &str)| ((*key).to_owned(), (*value).to_owned());
+        let to_owned = |(key, value): &(&str, &str)| ((*key).to_owned(), (*value).to_owned());
         let settings = WorkloadSettings {
             topic: TOPIC.into(),
             replication_factor: 3,
             rack: rack.to_owned(),
-            configs: configs.iter().map(own).collect(),
+            configs: configs.iter().map(to_owned).collect(),
             ..WorkloadSettings::default()
         };
         let workload = cluster.start_workload(settings);
@@ -103,15 +103,14 @@ impl WorkloadFixture {
     }
 
     /// Runs until `records` more records are acknowledged. `phase` labels the failure message.
-    // RENAME local what phase
-    pub(crate) fn wait_for_acks(&mut self, records: usize, what: &str) {
-        let wanted = self.workload.acknowledged() + records;
+    pub(crate) fn wait_for_acks(&mut self, records: usize, phase: &str) {
+        let target = self.workload.acknowledged() + records;
         let workload = self.workload.clone();
         let has_progressed = self
             .cluster
             .simulation
             .run_until(Duration::from_secs(60), |_| {
-                workload.acknowledged() >= wanted
+                workload.acknowledged() >= target
             });
         let exited: Vec<_> = (0..NODES)
             .map(|member| self.cluster.simulation.exited(self.cluster.process(member)))
@@ -123,7 +122,7 @@ impl WorkloadFixture {
         }
         assert!(
             has_progressed,
-            "seed {}, {what}: stuck at {}, {errors:?}, exited {exited:?}",
+            "seed {}, {phase}: stuck at {}, {errors:?}, exited {exited:?}",
             self.seed,
             workload.acknowledged()
         );
@@ -149,7 +148,7 @@ impl WorkloadFixture {
 
     /// Reads all records back, waits for the replicas to converge, and checks the invariants.
     #[must_use = "the history contains the invariant violations"]
-    pub(crate) fn finish(mut self) -> History {
+    pub(crate) fn finish(mut self) -> RunResult {
         self.workload.read_back();
         let workload = self.workload.clone();
         let limit = Duration::from_secs(120);
@@ -174,7 +173,7 @@ impl WorkloadFixture {
         let mut violations = checkers::check_workload(&observed);
         violations.extend(disagreements);
         let trace = self.cluster.simulation.trace();
-        History {
+        RunResult {
             violations,
             observed,
             lines: trace.lines().to_vec(),
@@ -184,7 +183,7 @@ impl WorkloadFixture {
 
     /// Like [`Self::finish`], but panics if an invariant was violated.
     #[track_caller]
-    pub(crate) fn finish_without_violations(self) -> History {
+    pub(crate) fn finish_without_violations(self) -> RunResult {
         let seed = self.seed;
         let history = self.finish();
         assert_eq!(history.violations, [""; 0], "seed {seed}");
@@ -193,8 +192,7 @@ impl WorkloadFixture {
 }
 
 /// The result of a run.
-// RENAME History RunResult
-pub(crate) struct History {
+pub(crate) struct RunResult {
     pub(crate) violations: Vec<String>,
     pub(crate) observed: WorkloadSummary,
     pub(crate) lines: Vec<String>,
@@ -220,10 +218,9 @@ impl WorkloadFixture {
     }
 
     /// Runs until a partition satisfies `condition`.
-    // RENAME local what description
     pub(crate) fn wait_for_partition(
         &mut self,
-        what: &str,
+        description: &str,
         partition: i32,
         condition: impl Fn(&PartitionRegistration) -> bool,
     ) {
@@ -233,16 +230,15 @@ impl WorkloadFixture {
             }
             self.cluster.simulation.run_for(Duration::from_millis(10));
         }
-        let is = self.partition(partition);
-        panic!("seed {}: timed out waiting for {what}, {is:?}", self.seed);
+        let state = self.partition(partition);
+        panic!(
+            "seed {}: timed out waiting for {description}, {state:?}",
+            self.seed
+        );
     }
 }
 
 /// Converts a broker ID to a node index.
-// RENAME member member_index
-pub(crate) fn member(broker: BrokerId) -> usize {
+pub(crate) fn member_index(broker: BrokerId) -> usize {
     usize::try_from(broker.0 - 1).expect("a broker")
 }
-// RENAME all own to_owned
-// RENAME all wanted target
-// RENAME all is state

@@ -9,7 +9,8 @@ use types::Principal;
 
 use super::requests::{SECRET, acl, commit_offset, quota_request, reassignment, scram_request};
 use super::{
-    BROKER_PORT, CONTROLLER_PORT, Store, audited, open_cluster, send_to_port, served_apis,
+    BROKER_PORT, CONTROLLER_PORT, Store, capture_audit, send_to_port, served_apis,
+    start_permissive_cluster,
 };
 use crate::fixture::{BROKER_RESOURCE, Fixture, Layout, TOPIC};
 
@@ -20,16 +21,19 @@ const PROTECTED: &str = "payroll";
 
 /// Sends a request and asserts the summaries of its audit lines.
 #[track_caller]
-// RENAME expect assert_audit_lines
-fn expect<R: Request>(fixture: &mut Fixture, version: i16, request: &R, expected: &[&str]) {
-    let summaries = audited(fixture, R::KEY, |fixture| {
+fn assert_audit_lines<R: Request>(
+    fixture: &mut Fixture,
+    version: i16,
+    request: &R,
+    expected: &[&str],
+) {
+    let summaries = capture_audit(fixture, R::KEY, |fixture| {
         drop(fixture.send(version, request))
     });
     assert_eq!(summaries, expected, "{}", R::KEY);
 }
 
-// RENAME automatic_creation check_auto_creation
-fn automatic_creation(fixture: &mut Fixture) {
+fn check_auto_creation(fixture: &mut Fixture) {
     let topic = |name: &str| metadata::MetadataRequestTopic {
         name: Some(name.into()),
         ..Default::default()
@@ -45,7 +49,7 @@ fn automatic_creation(fixture: &mut Fixture) {
         topics: Some(["reserved", "automatic", TOPIC].map(topic).to_vec()),
         ..Default::default()
     };
-    expect(
+    assert_audit_lines(
         fixture,
         9,
         &request,
@@ -72,9 +76,9 @@ fn create_topics(fixture: &mut Fixture) {
         timeout_ms: 2000,
         validate_only: true,
     };
-    expect(fixture, 7, &request, &[]);
+    assert_audit_lines(fixture, 7, &request, &[]);
     request.validate_only = false;
-    expect(
+    assert_audit_lines(
         fixture,
         7,
         &request,
@@ -94,7 +98,7 @@ fn delete_topics(fixture: &mut Fixture) {
     };
     let mut request = crate::test_client::delete_topic_request("missing");
     request.topics.extend(["obsolete", PROTECTED].map(by_id));
-    expect(
+    assert_audit_lines(
         fixture,
         6,
         &request,
@@ -115,9 +119,9 @@ fn create_partitions(fixture: &mut Fixture) {
         timeout_ms: 2000,
         validate_only: true,
     };
-    expect(fixture, 3, &request, &[]);
+    assert_audit_lines(fixture, 3, &request, &[]);
     request.validate_only = false;
-    expect(
+    assert_audit_lines(
         fixture,
         3,
         &request,
@@ -141,7 +145,7 @@ fn delete_records(fixture: &mut Fixture) {
         timeout_ms: 2000,
     };
     let denied = "denied DELETE TOPIC payroll";
-    expect(
+    assert_audit_lines(
         fixture,
         2,
         &request,
@@ -151,14 +155,14 @@ fn delete_records(fixture: &mut Fixture) {
         ],
     );
     // Nothing is left to delete.
-    expect(fixture, 2, &request, &[denied]);
+    assert_audit_lines(fixture, 2, &request, &[denied]);
 }
 
 /// Moves the group coordinator to the first broker, which receives the test's requests.
 fn commit_at_first_broker(fixture: &mut Fixture, group: &str) {
     commit_offset(fixture, group);
     fixture.send(0, &reassignment("__consumer_offsets", &[1]));
-    fixture.run(3000);
+    fixture.run_for_ms(3000);
 }
 
 fn delete_groups(fixture: &mut Fixture) {
@@ -166,7 +170,7 @@ fn delete_groups(fixture: &mut Fixture) {
     let request = delete_groups::DeleteGroupsRequest {
         groups_names: vec!["missing".into(), "billing".into()],
     };
-    expect(fixture, 2, &request, &["delete_group GROUP billing"]);
+    assert_audit_lines(fixture, 2, &request, &["delete_group GROUP billing"]);
 }
 
 fn delete_offsets(fixture: &mut Fixture) {
@@ -179,7 +183,7 @@ fn delete_offsets(fixture: &mut Fixture) {
         group_id: "shipping".into(),
         topics: [TOPIC, "missing"].map(topic).to_vec(),
     };
-    expect(
+    assert_audit_lines(
         fixture,
         0,
         &request,
@@ -187,15 +191,14 @@ fn delete_offsets(fixture: &mut Fixture) {
     );
 }
 
-// RENAME acls check_acl_changes
-fn acls(fixture: &mut Fixture) {
+fn check_acl_changes(fixture: &mut Fixture) {
     let details = "TOPIC invoices acl_host=* acl_principal=User:bob operation=READ \
                    pattern=LITERAL permission=ALLOW";
     let creations = vec![
         acl((2, "invoices"), "User:bob", 3, 3),
         acl((2, "invalid"), "bob", 3, 3),
     ];
-    expect(
+    assert_audit_lines(
         fixture,
         3,
         &create_acls::CreateAclsRequest { creations },
@@ -210,7 +213,7 @@ fn acls(fixture: &mut Fixture) {
         operation: 1,
         permission_type: 1,
     }];
-    expect(
+    assert_audit_lines(
         fixture,
         3,
         &delete_acls::DeleteAclsRequest { filters },
@@ -228,9 +231,9 @@ fn alter_configs(fixture: &mut Fixture) {
         }],
         validate_only: true,
     };
-    expect(fixture, 2, &request, &[]);
+    assert_audit_lines(fixture, 2, &request, &[]);
     request.validate_only = false;
-    expect(
+    assert_audit_lines(
         fixture,
         2,
         &request,
@@ -263,18 +266,18 @@ fn incremental_alter_configs(fixture: &mut Fixture) {
         "set_config TOPIC orders setting=retention.ms",
         "set_config BROKER setting=log.retention.ms",
     ];
-    expect(fixture, 1, &request, &expected);
+    assert_audit_lines(fixture, 1, &request, &expected);
 }
 
 fn reassign(fixture: &mut Fixture) {
     fixture.create_topic("moving", 1, &[]);
-    expect(
+    assert_audit_lines(
         fixture,
         0,
         &reassignment("moving", &[2]),
         &["reassign_partition TOPIC moving partition=0 replicas=2"],
     );
-    fixture.run(3000);
+    fixture.run_for_ms(3000);
 }
 
 fn elect_leaders(fixture: &mut Fixture) {
@@ -288,7 +291,7 @@ fn elect_leaders(fixture: &mut Fixture) {
         topic_partitions: Some(topics.to_vec()),
         ..Default::default()
     };
-    expect(
+    assert_audit_lines(
         fixture,
         2,
         &request,
@@ -300,7 +303,7 @@ fn set_log_dir(fixture: &mut Fixture) {
     use alter_replica_log_dirs::*;
     fixture.create_topic("elsewhere", 1, &[]);
     fixture.send(0, &reassignment("elsewhere", &[2]));
-    fixture.run(3000);
+    fixture.run_for_ms(3000);
     let topics = ["elsewhere", TOPIC].map(|name| AlterReplicaLogDirTopic {
         name: name.into(),
         partitions: vec![0],
@@ -309,7 +312,7 @@ fn set_log_dir(fixture: &mut Fixture) {
         path: "/data".into(),
         topics: topics.to_vec(),
     }];
-    expect(
+    assert_audit_lines(
         fixture,
         2,
         &AlterReplicaLogDirsRequest { dirs },
@@ -317,11 +320,10 @@ fn set_log_dir(fixture: &mut Fixture) {
     );
 }
 
-// RENAME quotas check_quota_changes
-fn quotas(fixture: &mut Fixture) {
+fn check_quota_changes(fixture: &mut Fixture) {
     for (remove, action) in [(false, "set_quota"), (true, "delete_quota")] {
         let expected = format!("{action} QUOTA dave entity_types=user setting=producer_byte_rate");
-        expect(
+        assert_audit_lines(
             fixture,
             1,
             &quota_request(&[QUOTA_USER.to_owned()], remove),
@@ -330,15 +332,14 @@ fn quotas(fixture: &mut Fixture) {
     }
 }
 
-// RENAME credentials check_credential_changes
-fn credentials(fixture: &mut Fixture) {
-    expect(
+fn check_credential_changes(fixture: &mut Fixture) {
+    assert_audit_lines(
         fixture,
         0,
         &scram_request(&["carol".to_owned()], &["missing"]),
         &["set_credential USER carol mechanism=SCRAM-SHA-256"],
     );
-    expect(
+    assert_audit_lines(
         fixture,
         0,
         &scram_request(&[], &["carol"]),
@@ -348,8 +349,7 @@ fn credentials(fixture: &mut Fixture) {
 
 /// Sends a request to the active controller in an envelope, as a forwarding broker would. This is
 /// needed because simulated clients cannot authenticate here.
-// RENAME forwarded send_forwarded
-fn forwarded<R: Request>(
+fn send_forwarded<R: Request>(
     fixture: &mut Fixture,
     version: i16,
     request: &R,
@@ -362,7 +362,7 @@ fn forwarded<R: Request>(
         client_host_address: Bytes::from_static(&[127, 0, 0, 1]),
     };
     let mut data = None;
-    let summaries = audited(fixture, R::KEY, |fixture| {
+    let summaries = capture_audit(fixture, R::KEY, |fixture| {
         data = send_to_port(fixture, CONTROLLER_PORT, 0, &envelope).response_data
     });
     assert_eq!(summaries, [expected]);
@@ -373,7 +373,7 @@ fn forwarded<R: Request>(
 
 #[test]
 fn audit_lines_of_delegation_tokens_include_owner() {
-    let fixture = &mut open_cluster(Store::Kraft, 1);
+    let fixture = &mut start_permissive_cluster(Store::Kraft, 1);
     let creations = vec![acl((7, "User:root"), "User:other", 13, 3)];
     fixture.send(3, &create_acls::CreateAclsRequest { creations });
     let create = |owner: &str| create_delegation_token::CreateDelegationTokenRequest {
@@ -385,23 +385,23 @@ fn audit_lines_of_delegation_tokens_include_owner() {
         }],
         max_lifetime_ms: -1,
     };
-    forwarded(
+    send_forwarded(
         fixture,
         3,
         &create("root"),
         "denied CREATE_TOKENS USER User:root",
     );
-    let hmac = forwarded(fixture, 3, &create("erin"), "create_token USER erin").hmac;
+    let hmac = send_forwarded(fixture, 3, &create("erin"), "create_token USER erin").hmac;
     let renew = renew_delegation_token::RenewDelegationTokenRequest {
         hmac: hmac.clone(),
         renew_period_ms: 60_000,
     };
-    forwarded(fixture, 2, &renew, "set_token_expiry USER erin");
+    send_forwarded(fixture, 2, &renew, "set_token_expiry USER erin");
     let expire = expire_delegation_token::ExpireDelegationTokenRequest {
         hmac,
         expiry_time_period_ms: -1,
     };
-    forwarded(fixture, 2, &expire, "delete_token USER erin");
+    send_forwarded(fixture, 2, &expire, "delete_token USER erin");
 }
 
 fn update_features(fixture: &mut Fixture) {
@@ -415,7 +415,7 @@ fn update_features(fixture: &mut Fixture) {
         feature_updates,
         ..Default::default()
     };
-    expect(
+    assert_audit_lines(
         fixture,
         1,
         &request,
@@ -434,12 +434,12 @@ fn audit_line_of_unregistration_includes_node_id() {
             .cluster
             .stop(member, std::time::Duration::from_secs(30))
     );
-    fixture.run(1000);
+    fixture.run_for_ms(1000);
     let id = i32::try_from(member).unwrap() + 1;
     let request = unregister_broker::UnregisterBrokerRequest { broker_id: id };
-    expect(fixture, 0, &request, &[&format!("unregister BROKER {id}")]);
+    assert_audit_lines(fixture, 0, &request, &[&format!("unregister BROKER {id}")]);
     let request = unregister_controller::UnregisterControllerRequest { controller_id: id };
-    expect(
+    assert_audit_lines(
         fixture,
         0,
         &request,
@@ -450,13 +450,13 @@ fn audit_line_of_unregistration_includes_node_id() {
 fn check_changes(fixture: &mut Fixture, store: Store, api: ApiKey) {
     use ApiKey::*;
     match api {
-        Metadata => automatic_creation(fixture),
+        Metadata => check_auto_creation(fixture),
         FindCoordinator => {
             let request = find_coordinator::FindCoordinatorRequest {
                 coordinator_keys: vec!["billing".into()],
                 ..Default::default()
             };
-            expect(
+            assert_audit_lines(
                 fixture,
                 4,
                 &request,
@@ -469,14 +469,14 @@ fn check_changes(fixture: &mut Fixture, store: Store, api: ApiKey) {
         DeleteRecords => delete_records(fixture),
         DeleteGroups => delete_groups(fixture),
         OffsetDelete => delete_offsets(fixture),
-        CreateAcls | DeleteAcls => acls(fixture),
+        CreateAcls | DeleteAcls => check_acl_changes(fixture),
         AlterConfigs => alter_configs(fixture),
         IncrementalAlterConfigs => incremental_alter_configs(fixture),
         AlterPartitionReassignments => reassign(fixture),
         ElectLeaders => elect_leaders(fixture),
         AlterReplicaLogDirs => set_log_dir(fixture),
-        AlterClientQuotas => quotas(fixture),
-        AlterUserScramCredentials => credentials(fixture),
+        AlterClientQuotas => check_quota_changes(fixture),
+        AlterUserScramCredentials => check_credential_changes(fixture),
         UpdateFeatures if store == Store::Kraft => update_features(fixture),
         // These have tests of their own, or need KRaft.
         CreateDelegationToken
@@ -540,7 +540,7 @@ fn check_changes(fixture: &mut Fixture, store: Store, api: ApiKey) {
 #[test]
 fn every_api_logs_exactly_the_changes_it_makes() {
     for store in [Store::Kraft, Store::Zookeeper] {
-        let fixture = &mut open_cluster(store, 2);
+        let fixture = &mut start_permissive_cluster(store, 2);
         fixture.create_topic(PROTECTED, 1, &[]);
         let creations = vec![acl((2, PROTECTED), "User:*", 8, 3)];
         fixture.send(3, &create_acls::CreateAclsRequest { creations });

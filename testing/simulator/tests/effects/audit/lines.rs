@@ -12,21 +12,19 @@ use tracing_subscriber::layer::{Context, Layer, SubscriberExt as _};
 use tracing_subscriber::util::SubscriberInitExt as _;
 
 #[derive(Default, Debug)]
-// RENAME Lines CapturedLines
-pub(super) struct Lines {
+pub(super) struct CapturedLines {
     pub(super) audit: Vec<Value>,
     /// Denials and changes in the node's log.
     pub(super) log: Vec<String>,
 }
 
 thread_local! {
-    static LINES: RefCell<Lines> = RefCell::default();
+    static LINES: RefCell<CapturedLines> = RefCell::default();
 }
 
-// RENAME Capture CaptureLayer
-struct Capture;
+struct CaptureLayer;
 
-impl<S: Subscriber> Layer<S> for Capture {
+impl<S: Subscriber> Layer<S> for CaptureLayer {
     fn on_event(&self, event: &Event<'_>, _: Context<'_, S>) {
         let mut message = String::new();
         event.record(&mut |field: &Field, value: &dyn Debug| {
@@ -44,13 +42,13 @@ impl<S: Subscriber> Layer<S> for Capture {
 }
 
 /// Returns the lines since the last call. The first call starts the capture.
-pub(super) fn take() -> Lines {
+pub(super) fn take() -> CapturedLines {
     // A scoped subscriber would miss call sites that a test on another thread reaches first.
     static INSTALL: Once = Once::new();
     INSTALL.call_once(|| {
         let filter = filter_fn(|event| ["audit", "authorizer", "admin"].contains(&event.target()));
         tracing_subscriber::registry()
-            .with(Capture.with_filter(filter))
+            .with(CaptureLayer.with_filter(filter))
             .init();
         tracing::callsite::rebuild_interest_cache();
     });
@@ -66,8 +64,7 @@ pub(super) fn field<'a>(line: &'a Value, name: &str) -> &'a str {
 
 /// Summarizes a line as its action or denied operation, its resource, and its details in
 /// alphabetical order.
-// RENAME summary summarize
-pub(super) fn summary(line: &Value) -> String {
+pub(super) fn summarize(line: &Value) -> String {
     let resource = field(line, "resource");
     if line["event"] == "denied" {
         return format!("denied {} {resource}", field(line, "operation"));

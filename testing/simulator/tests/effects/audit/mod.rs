@@ -18,7 +18,7 @@ use simulator::{Cluster, ClusterSettings};
 use crate::fixture::{Fixture, Layout, TOPIC};
 use crate::permissions::{ALLOW_IF_NO_ACL, AUTHORIZER, Access, deny_test_client, send_requests};
 use crate::test_client::start_request;
-use lines::{field, summary};
+use lines::{field, summarize};
 
 const BROKER_PORT: u16 = 9092;
 const CONTROLLER_PORT: u16 = 9093;
@@ -39,10 +39,10 @@ fn settings(nodes: usize, properties: String) -> ClusterSettings {
 }
 
 fn start_fixture(mut cluster: Cluster) -> Fixture {
-    let seen = cluster.observe_nodes();
+    let recorded = cluster.observe_nodes();
     let mut fixture = Fixture {
         cluster,
-        recorded: seen,
+        observations,
         first_broker: 0,
         configured_node: 0,
     };
@@ -51,8 +51,7 @@ fn start_fixture(mut cluster: Cluster) -> Fixture {
 }
 
 /// Starts a cluster whose authorizer allows access to resources without ACLs.
-// RENAME open_cluster start_permissive_cluster
-fn open_cluster(store: Store, nodes: usize) -> Fixture {
+fn start_permissive_cluster(store: Store, nodes: usize) -> Fixture {
     let common = format!(
         "{ALLOW_IF_NO_ACL}offsets.topic.num.partitions=1\noffsets.topic.replication.factor=1\n"
     );
@@ -71,7 +70,7 @@ fn open_cluster(store: Store, nodes: usize) -> Fixture {
         }
     });
     fixture.create_topic(TOPIC, 1, &[]);
-    fixture.run(1000);
+    fixture.run_for_ms(1000);
     fixture
 }
 
@@ -97,13 +96,12 @@ fn served_apis(fixture: &mut Fixture, port: u16) -> Vec<ApiKey> {
 }
 
 /// Returns the administrative state in the metadata as `(resource name, description)` pairs.
-// RENAME metadata_facts metadata_snapshot
-fn metadata_facts(fixture: &Fixture) -> BTreeSet<(String, String)> {
+fn metadata_snapshot(fixture: &Fixture) -> BTreeSet<(String, String)> {
     let image = fixture.cluster.broker(0).expect("a broker").image();
     let security = image.security_and_quotas();
-    let mut facts = BTreeSet::new();
-    let mut add = |name: &dyn ToString, fact: &dyn Debug| {
-        facts.insert((name.to_string(), format!("{fact:?}")));
+    let mut entries = BTreeSet::new();
+    let mut add = |name: &dyn ToString, description: &dyn Debug| {
+        entries.insert((name.to_string(), format!("{description:?}")));
     };
     for topic in image.topics().iter() {
         for (index, it) in topic.partitions.iter() {
@@ -137,20 +135,22 @@ fn metadata_facts(fixture: &Fixture) -> BTreeSet<(String, String)> {
     for (key, value) in security.client_quotas.iter() {
         add(&changes::QUOTA_USER, &(key, value));
     }
-    facts
+    entries
 }
 
 /// Runs `send`, checks that the resulting audit lines list exactly the resources whose metadata
 /// changed, and returns a summary of each line.
-// RENAME audited capture_audit
-// RENAME local named logged
-fn audited(fixture: &mut Fixture, api: ApiKey, send: impl FnOnce(&mut Fixture)) -> Vec<String> {
-    let before = metadata_facts(fixture);
+fn capture_audit(
+    fixture: &mut Fixture,
+    api: ApiKey,
+    send: impl FnOnce(&mut Fixture),
+) -> Vec<String> {
+    let before = metadata_snapshot(fixture);
     lines::take();
     send(fixture);
-    fixture.run(200);
+    fixture.run_for_ms(200);
     let lines = lines::take();
-    let after = metadata_facts(fixture);
+    let after = metadata_snapshot(fixture);
     assert_eq!(lines.log.len(), lines.audit.len(), "{api}: {lines:?}");
     assert!(
         !format!("{lines:?}").contains(requests::SECRET),
@@ -162,22 +162,22 @@ fn audited(fixture: &mut Fixture, api: ApiKey, send: impl FnOnce(&mut Fixture)) 
         "delete_offset",
         "set_log_dir",
     ];
-    let mut named = BTreeSet::new();
+    let mut logged = BTreeSet::new();
     let mut summaries = Vec::new();
     for line in &lines.audit {
         if line["event"] == "changed" && !outside_metadata.contains(&field(line, "action")) {
-            named.insert(field(line, "resources"));
+            logged.insert(field(line, "resources"));
         }
         // The controller attributes automatic topic creation to the broker.
         if line["request"] != "CreateTopics" || api == ApiKey::CreateTopics {
             assert_eq!(line["request"], api.name(), "{line}");
             assert_eq!(line["principal"], "User:ANONYMOUS", "{line}");
-            summaries.push(summary(line));
+            summaries.push(summarize(line));
         }
     }
     let changed = before.symmetric_difference(&after);
     let changed: BTreeSet<_> = changed.map(|(resource, _)| resource.as_str()).collect();
-    assert_eq!(named, changed, "{api}: {lines:?}");
+    assert_eq!(logged, changed, "{api}: {lines:?}");
     summaries
 }
 
@@ -285,12 +285,12 @@ fn every_denied_api_records_its_operation_and_resource() {
         (Store::Kraft, &[BROKER_PORT, CONTROLLER_PORT][..]),
         (Store::Zookeeper, &[BROKER_PORT]),
     ] {
-        let mut fixture = open_cluster(store, 1);
+        let mut fixture = start_permissive_cluster(store, 1);
         deny_test_client(&mut fixture);
         for &port in ports {
             for api in served_apis(&mut fixture, port) {
                 let mut is_for_nodes = false;
-                let denials = audited(&mut fixture, api, |fixture| {
+                let denials = capture_audit(&mut fixture, api, |fixture| {
                     is_for_nodes = send_node_request(fixture, port, api);
                     if !is_for_nodes {
                         assert!(
@@ -315,9 +315,9 @@ fn every_denied_api_records_its_operation_and_resource() {
 #[test]
 fn allowed_requests_log_only_actual_changes() {
     for store in [Store::Kraft, Store::Zookeeper] {
-        let mut fixture = open_cluster(store, 1);
+        let mut fixture = start_permissive_cluster(store, 1);
         for api in served_apis(&mut fixture, BROKER_PORT) {
-            let summaries = audited(&mut fixture, api, |fixture| {
+            let summaries = capture_audit(&mut fixture, api, |fixture| {
                 send_requests(fixture, api, Access::Allowed);
             });
             assert!(
@@ -333,10 +333,10 @@ fn allowed_requests_log_only_actual_changes() {
 
 #[test]
 fn filtered_responses_record_no_denial() {
-    let mut fixture = open_cluster(Store::Kraft, 1);
+    let mut fixture = start_permissive_cluster(Store::Kraft, 1);
     requests::commit_offset(&mut fixture, "billing");
     deny_test_client(&mut fixture);
-    let summaries = audited(&mut fixture, ApiKey::Metadata, |fixture| {
+    let summaries = capture_audit(&mut fixture, ApiKey::Metadata, |fixture| {
         let all_topics = metadata::MetadataRequest {
             topics: None,
             ..Default::default()
@@ -366,7 +366,7 @@ fn filtered_responses_record_no_denial() {
 
 #[test]
 fn denied_fetch_records_one_line_per_resource() {
-    let mut fixture = open_cluster(Store::Kraft, 1);
+    let mut fixture = start_permissive_cluster(Store::Kraft, 1);
     deny_test_client(&mut fixture);
     let mut request = crate::test_client::single_batch_fetch(TOPIC, 0, 0);
     let second = crate::test_client::single_batch_fetch(TOPIC, 1, 0)
@@ -378,7 +378,7 @@ fn denied_fetch_records_one_line_per_resource() {
         (2, "denied CLUSTER_ACTION CLUSTER kafka-cluster"),
     ] {
         request.replica_id = replica_id;
-        let summaries = audited(&mut fixture, ApiKey::Fetch, |fixture| {
+        let summaries = capture_audit(&mut fixture, ApiKey::Fetch, |fixture| {
             drop(fixture.send(12, &request))
         });
         assert_eq!(summaries, [expected]);
@@ -386,19 +386,18 @@ fn denied_fetch_records_one_line_per_resource() {
 }
 
 #[test]
-// RENAME local named logged
 fn large_request_logs_every_change_even_without_authorizer() {
     let mut fixture = Fixture::running(Layout::Combined(1), "");
     let users: Vec<_> = (0..1_200).map(|number| format!("user-{number}")).collect();
     lines::take();
     fixture.send(1, &requests::quota_request(&users, false));
     let lines = lines::take();
-    let named: BTreeSet<_> = lines
+    let logged: BTreeSet<_> = lines
         .audit
         .iter()
         .map(|it| field(it, "resources"))
         .collect();
-    assert_eq!(named, users.iter().map(String::as_str).collect());
+    assert_eq!(logged, users.iter().map(String::as_str).collect());
     assert_eq!(lines.log.len(), 1_001);
     assert!(
         lines.log[1_000].contains("200 more changes"),
@@ -408,7 +407,6 @@ fn large_request_logs_every_change_even_without_authorizer() {
 }
 
 #[test]
-// RENAME local named resources_with
 fn partial_commits_log_only_changes_that_may_have_applied() {
     let faults = MemoryFaults {
         partial_one_in: 4,
@@ -428,16 +426,19 @@ fn partial_commits_log_only_changes_that_may_have_applied() {
             .to_vec();
         fixture.send(3, &create_acls::CreateAclsRequest { creations });
     }
-    fixture.run(1000);
+    fixture.run_for_ms(1000);
     let lines = lines::take().audit;
-    let named = |event: &str| -> BTreeSet<_> {
+    let resources_with = |event: &str| -> BTreeSet<_> {
         let lines = lines.iter().filter(|it| it["event"] == event);
         lines.map(|it| field(it, "resources")).collect()
     };
     let image = fixture.cluster.broker(0).expect("a broker").image();
     let acls = image.security_and_quotas().access_control_entries.values();
     let stored: BTreeSet<_> = acls.map(|it| it.resource_name.as_str()).collect();
-    let (changed, unconfirmed) = (named("changed"), named("change_unconfirmed"));
+    let (changed, unconfirmed) = (
+        resources_with("changed"),
+        resources_with("change_unconfirmed"),
+    );
     assert!(!changed.is_empty() && !unconfirmed.is_empty());
     assert!(changed.is_subset(&stored));
     let changed_lines = lines.iter().filter(|it| it["event"] == "changed");
@@ -452,7 +453,7 @@ fn partial_commits_log_only_changes_that_may_have_applied() {
 #[test]
 fn internal_topic_is_created_by_node_principal_without_acl() {
     for store in [Store::Kraft, Store::Zookeeper] {
-        let mut fixture = open_cluster(store, 1);
+        let mut fixture = start_permissive_cluster(store, 1);
         let creations = vec![requests::acl((3, "billing"), "User:*", 8, 3)];
         fixture.send(3, &create_acls::CreateAclsRequest { creations });
         deny_test_client(&mut fixture);
@@ -513,7 +514,7 @@ fn group_deletion_is_logged_as_unconfirmed_on_commit_timeout() {
     let lines = lines::take().audit;
     let events: Vec<_> = lines
         .iter()
-        .map(|it| (field(it, "event"), summary(it)))
+        .map(|it| (field(it, "event"), summarize(it)))
         .collect();
     assert_eq!(
         events,
@@ -523,6 +524,3 @@ fn group_deletion_is_logged_as_unconfirmed_on_commit_timeout() {
         )]
     );
 }
-// RENAME all seen recorded
-// RENAME all facts entries
-// RENAME all fact description

@@ -31,7 +31,7 @@ pub(super) fn commit_offset(fixture: &mut Fixture, group: &str) {
         ..Default::default()
     };
     fixture.send(4, &find);
-    fixture.run(1000);
+    fixture.run_for_ms(1000);
     let request = offset_commit::OffsetCommitRequest {
         group_id: group.into(),
         topics: vec![offset_commit::OffsetCommitRequestTopic {

@@ -7,7 +7,7 @@ use protocol::messages::fetch::FetchRequest;
 use protocol::messages::fetch::request::{FetchPartition, FetchTopic};
 use protocol::messages::fetch_snapshot::FetchSnapshotRequest;
 
-use super::{Store, lines, open_cluster};
+use super::{Store, lines, start_permissive_cluster};
 use crate::fixture::Fixture;
 use crate::permissions::deny_test_client;
 use crate::test_client::send_request;
@@ -33,7 +33,7 @@ fn send_broker_requests(fixture: &mut Fixture, node: usize) -> [i16; 4] {
 
 #[test]
 fn zookeeper_standby_redirects_instead_of_denying() {
-    let mut fixture = open_cluster(Store::Zookeeper, 2);
+    let mut fixture = start_permissive_cluster(Store::Zookeeper, 2);
     let standby = 1 - fixture.active_controller().expect("an active controller");
     lines::take();
     let not_controller = ErrorCode::NotController.code();
@@ -47,7 +47,7 @@ fn zookeeper_standby_redirects_instead_of_denying() {
 
 #[test]
 fn active_zookeeper_controller_denies_clients_without_cluster_action() {
-    let mut fixture = open_cluster(Store::Zookeeper, 1);
+    let mut fixture = start_permissive_cluster(Store::Zookeeper, 1);
     deny_test_client(&mut fixture);
     lines::take();
     let denied = ErrorCode::ClusterAuthorizationFailed.code();

@@ -7,10 +7,9 @@ use super::*;
 const JAAS: &str = "listener.name.clients.plain.sasl.jaas.config";
 const PLAIN: &str = "org.apache.kafka.common.security.plain.PlainLoginModule required";
 
-// RENAME Sources FakeHost
-struct Sources;
+struct FakeHost;
 
-impl HostEnvironment for Sources {
+impl HostEnvironment for FakeHost {
     fn file(&self, _: &Path) -> Result<String, String> {
         Err("no such file".to_owned())
     }
@@ -33,7 +32,7 @@ pub(crate) fn with_security(
     let dynamic = dynamic.collect();
     let mut changed = config.clone();
     for listener in config.secured_listeners() {
-        let settings = config.listener_settings(&listener, &dynamic, &Sources);
+        let settings = config.listener_settings(&listener, &dynamic, &FakeHost);
         changed.set_listener_settings(&listener, settings.map_err(|it| format!("{it:?}"))?);
     }
     Ok(changed)

@@ -25,7 +25,6 @@ const CLUSTER_ID_RETRY_BACKOFF: Duration = Duration::from_millis(10);
 
 impl Lifecycle {
     /// Requests the cluster ID from a controller.
-    // RENAME local answer result
     pub(crate) fn request_cluster_id(&self, cx: &mut Context<'_>) {
         let request = DescribeClusterRequest {
             endpoint_type: CONTROLLERS,
@@ -34,15 +33,13 @@ impl Lifecycle {
         let to = self.shared.controllers.short_request_target();
         let controller = to.node;
         self.calls
-            .send(cx, to, request, move |listener, cx, answer| {
+            .send(cx, to, request, move |listener, cx, result| {
                 listener
                     .lifecycle()
-                    .on_cluster_described(listener, cx, controller, answer);
+                    .on_cluster_described(listener, cx, controller, result);
             });
     }
 
-    // RENAME local answer received_id
-    // RENAME local why reason
     fn on_cluster_described(
         &self,
         listener: &dyn LifecycleListener,
@@ -51,15 +48,15 @@ impl Lifecycle {
         call_result: Result<DescribeClusterResponse, CallError>,
     ) {
         let none = ErrorCode::None.code();
-        let answer = call_result
+        let received_id = call_result
             .ok()
             .filter(|response| response.error_code == none)
             .map(|response| response.cluster_id.as_str().to_owned());
-        let retry_after = match answer {
+        let retry_after = match received_id {
             Some(cluster_id) if !cluster_id.is_empty() => {
                 match join_cluster(&self.shared, &self.replicas, &cluster_id) {
                     Ok(()) => Duration::ZERO,
-                    Err(why) => return cx.out.push(Output::Exit(why)),
+                    Err(reason) => return cx.out.push(Output::Exit(reason)),
                 }
             }
             Some(_) => {

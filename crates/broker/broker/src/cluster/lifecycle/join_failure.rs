@@ -63,7 +63,7 @@ impl JoinFailures {
         failure: JoinFailure,
         has_reason: bool,
         now: Instant,
-        longest: Duration,
+        max_backoff: Duration,
     ) -> Backoff {
         if self.attempts == 0 || self.last != failure {
             self.attempts = 0;
@@ -83,7 +83,7 @@ impl JoinFailures {
         }
         Backoff {
             should_log: is_due,
-            pause: pause.min(longest.max(RETRY_BACKOFF)),
+            pause: pause.min(max_backoff.max(RETRY_BACKOFF)),
         }
     }
 }
@@ -92,7 +92,7 @@ impl Lifecycle {
     /// Records a failure, logs it if a warning is due, and returns the delay before retrying the
     /// same controller.
     pub(crate) fn record_join_failure(&self, now: Now, failure: JoinFailure) -> Duration {
-        let longest = self.heartbeat_interval;
+        let max_backoff = self.heartbeat_interval;
         let is_about_features = matches!(
             failure,
             JoinFailure::Rejected {
@@ -107,7 +107,7 @@ impl Lifecycle {
             let mut state = locked(&self.state);
             state
                 .join_failures
-                .record(failure, has_reason, now.instant, longest)
+                .record(failure, has_reason, now.instant, max_backoff)
         };
         if should_log {
             tracing::warn!("{}", describe_join_failure(&self.shared, failure));
@@ -121,9 +121,9 @@ pub(super) fn describe_join_failure(shared: &Shared, failure: JoinFailure) -> St
     match failure {
         JoinFailure::NoController => describe_missing_controller(shared),
         JoinFailure::Rejected { controller, error } => {
-            let why = describe_rejection(shared, error);
+            let reason = describe_rejection(shared, error);
             format!(
-                "controller {controller} rejects the registration of broker {} with {}: {why}",
+                "controller {controller} rejects the registration of broker {} with {}: {reason}",
                 shared.id,
                 error.name()
             )
@@ -132,14 +132,14 @@ pub(super) fn describe_join_failure(shared: &Shared, failure: JoinFailure) -> St
 }
 
 fn describe_missing_controller(shared: &Shared) -> String {
-    let asked: Vec<_> = shared
+    let voters: Vec<_> = shared
         .controllers
         .voters()
         .iter()
         .map(|voter| format!("{} at {}", voter.id, voter.endpoint))
         .collect();
-    let asked = asked.join(", ");
-    let needed = match (&shared.config.zookeeper, shared.cluster_id()) {
+    let voters = voters.join(", ");
+    let advice = match (&shared.config.zookeeper, shared.cluster_id()) {
         (Some(_), _) => {
             "Check that ZooKeeper (zookeeper.connect) is running, and that this broker can connect \
              to the controller"
@@ -153,7 +153,7 @@ fn describe_missing_controller(shared: &Shared) -> String {
              can connect to them. The first election of a new cluster needs all of them"
         }
     };
-    format!("no active controller found (tried: {asked}). {needed}")
+    format!("no active controller found (tried: {voters}). {advice}")
 }
 
 fn describe_rejection(shared: &Shared, error: ErrorCode) -> String {
@@ -162,14 +162,14 @@ fn describe_rejection(shared: &Shared, error: ErrorCode) -> String {
             let image = shared.image.load();
             let registered = image.broker(shared.id);
             let endpoint = registered.and_then(|registered| registered.endpoints.first());
-            let place = endpoint.map_or_else(String::new, |endpoint| {
+            let address = endpoint.map_or_else(String::new, |endpoint| {
                 format!(
                     " at {}",
                     settings::format_address(&endpoint.host, endpoint.port)
                 )
             });
             format!(
-                "another process is registered with node.id={}{place}. If it was an earlier \
+                "another process is registered with node.id={}{address}. If it was an earlier \
                  process of this broker, its session ends within broker.session.timeout.ms. If it \
                  is another broker, give this one another node.id",
                 shared.id
@@ -200,12 +200,11 @@ fn describe_unsupported_features(shared: &Shared) -> String {
 mod tests {
     use super::*;
 
-    // RENAME LONGEST MAX_BACKOFF
-    const LONGEST: Duration = Duration::from_millis(500);
+    const MAX_BACKOFF: Duration = Duration::from_millis(500);
 
     #[test]
     fn rejection_is_logged_immediately_and_retried_with_backoff() {
-        let mut obstacles = JoinFailures::default();
+        let mut failures = JoinFailures::default();
         let rejected = JoinFailure::Rejected {
             controller: BrokerId(1),
             error: ErrorCode::DuplicateBrokerRegistration,
@@ -213,7 +212,7 @@ mod tests {
         let mut now = Instant(0);
         let (mut logged, mut pauses) = (0, Vec::new());
         while now < Instant(0) + Duration::from_secs(60) {
-            let Backoff { should_log, pause } = obstacles.record(rejected, true, now, LONGEST);
+            let Backoff { should_log, pause } = failures.record(rejected, true, now, MAX_BACKOFF);
             logged += u32::from(should_log);
             pauses.push(pause.as_millis());
             now = now + pause;
@@ -224,20 +223,20 @@ mod tests {
 
     #[test]
     fn missing_controller_is_logged_after_election_grace_period() {
-        let mut obstacles = JoinFailures::default();
+        let mut failures = JoinFailures::default();
         let begin = Instant(0);
         let mut is_due = |after| {
             let now = begin + Duration::from_secs(after);
-            obstacles
-                .record(JoinFailure::NoController, true, now, LONGEST)
+            failures
+                .record(JoinFailure::NoController, true, now, MAX_BACKOFF)
                 .should_log
         };
         let logged: Vec<_> = (0..40).filter(|&after| is_due(after)).collect();
         assert_eq!(logged, [3, 33]);
-        obstacles.reset();
+        failures.reset();
         assert!(
-            !obstacles
-                .record(JoinFailure::NoController, true, begin, LONGEST)
+            !failures
+                .record(JoinFailure::NoController, true, begin, MAX_BACKOFF)
                 .should_log
         );
     }
@@ -249,21 +248,27 @@ mod tests {
             error: ErrorCode::UnsupportedVersion,
         };
         let (begin, soon) = (Instant(0), Instant(0) + Duration::from_millis(20));
-        let mut obstacles = JoinFailures::default();
-        assert!(!obstacles.record(rejected, false, begin, LONGEST).should_log);
-        assert!(obstacles.record(rejected, true, soon, LONGEST).should_log);
-        let mut obstacles = JoinFailures::default();
-        assert!(!obstacles.record(rejected, false, begin, LONGEST).should_log);
+        let mut failures = JoinFailures::default();
         assert!(
-            obstacles
-                .record(rejected, false, begin + ELECTION_GRACE_PERIOD, LONGEST)
+            !failures
+                .record(rejected, false, begin, MAX_BACKOFF)
+                .should_log
+        );
+        assert!(
+            failures
+                .record(rejected, true, soon, MAX_BACKOFF)
+                .should_log
+        );
+        let mut failures = JoinFailures::default();
+        assert!(
+            !failures
+                .record(rejected, false, begin, MAX_BACKOFF)
+                .should_log
+        );
+        assert!(
+            failures
+                .record(rejected, false, begin + ELECTION_GRACE_PERIOD, MAX_BACKOFF)
                 .should_log
         );
     }
 }
-// RENAME all longest max_backoff
-// RENAME all why reason
-// RENAME all asked voters
-// RENAME all needed advice
-// RENAME all place address
-// RENAME all obstacles failures

@@ -83,8 +83,7 @@ struct State {
     directories_reported: usize,
     heartbeat_in_flight: bool,
     heartbeat_at: Instant,
-    // RENAME heartbeat_again needs_another_heartbeat
-    heartbeat_again: bool,
+    needs_another_heartbeat: bool,
     /// Time of the last successful heartbeat response, or of the shutdown request if that is later.
     last_response_at: Instant,
     applied_own_registration: bool,
@@ -96,13 +95,12 @@ struct State {
 }
 
 impl Lifecycle {
-    // RENAME local run registration
     pub(crate) fn new(
         shared: &Arc<Shared>,
         replicas: &Arc<Replicas>,
         metadata_log: &Arc<MetadataFetcher>,
         calls: &CallIds,
-        run: Registration,
+        registration: Registration,
     ) -> Self {
         let config = &shared.config;
         let state = State {
@@ -116,7 +114,7 @@ impl Lifecycle {
             directories_reported: 0,
             heartbeat_in_flight: false,
             heartbeat_at: Instant(0),
-            heartbeat_again: false,
+            needs_another_heartbeat: false,
             last_response_at: Instant(0),
             applied_own_registration: false,
             was_unfenced: false,
@@ -129,7 +127,7 @@ impl Lifecycle {
             replicas: Arc::clone(replicas),
             metadata_log: Arc::clone(metadata_log),
             calls: Calls::new(calls.clone(), Arc::clone(shared)),
-            registration: run,
+            registration,
             heartbeat_interval: config.heartbeat_interval,
             session_timeout: config.session_timeout,
             initial_registration_timeout: config.initial_registration_timeout,
@@ -164,25 +162,23 @@ impl Lifecycle {
     }
 
     /// Starts the lifecycle on the first call and does nothing on later calls.
-    // RENAME begin_once start_once
-    pub(crate) fn begin_once(&self, listener: &dyn LifecycleListener, cx: &mut Context<'_>) {
-        let give_up_at = cx.now.instant + self.initial_registration_timeout;
+    pub(crate) fn start_once(&self, listener: &dyn LifecycleListener, cx: &mut Context<'_>) {
+        let deadline = cx.now.instant + self.initial_registration_timeout;
         {
             let mut state = locked(&self.state);
             if std::mem::replace(&mut state.initialized, true) {
                 return;
             }
-            state.registration_deadline = give_up_at;
+            state.registration_deadline = deadline;
         }
         self.shared
             .deadlines
-            .schedule(give_up_at, TimerEvent::Task(Task::Lifecycle), cx.out);
+            .schedule(deadline, TimerEvent::Task(Task::Lifecycle), cx.out);
         self.replicas.schedule_periodic_tasks(cx);
         self.advance(listener, cx);
     }
 
     /// Sends any registration, heartbeat or metadata fetch that is due.
-    // RENAME local known has_cluster_id
     pub(crate) fn advance(&self, listener: &dyn LifecycleListener, cx: &mut Context<'_>) {
         if locked(&self.state).stopped {
             return;
@@ -194,11 +190,11 @@ impl Lifecycle {
             );
             return self.finish_shutdown(listener, cx);
         }
-        if let Some(why) = self.fatal_timeout(cx.now) {
-            return cx.out.push(Output::Exit(why));
+        if let Some(reason) = self.fatal_timeout(cx.now) {
+            return cx.out.push(Output::Exit(reason));
         }
-        let known = self.shared.cluster_id().is_some();
-        if known {
+        let has_cluster_id = self.shared.cluster_id().is_some();
+        if has_cluster_id {
             self.metadata_log.fetch_if_idle(cx);
         }
         let (register, heartbeat) = {
@@ -212,7 +208,7 @@ impl Lifecycle {
             state.heartbeat_in_flight |= heartbeat;
             (register, heartbeat)
         };
-        if register && known {
+        if register && has_cluster_id {
             self.register(cx);
         } else if register {
             self.request_cluster_id(cx);
@@ -237,7 +233,7 @@ impl Lifecycle {
             !metadata_stalled && self.replicas.elr_ages.are_all_recent(cx.now.instant);
         let request = {
             let mut state = locked(&self.state);
-            state.heartbeat_again |= has_more_reports;
+            state.needs_another_heartbeat |= has_more_reports;
             state.directories_in_heartbeat = offline_log_dirs.len();
             let epoch = self.shared.controllers.broker_epoch();
             BrokerHeartbeatRequest {
@@ -259,15 +255,13 @@ impl Lifecycle {
         let to = self.shared.controllers.short_request_target();
         let controller = to.node;
         self.calls
-            .send(cx, to, request, move |listener, cx, answer| {
+            .send(cx, to, request, move |listener, cx, result| {
                 listener
                     .lifecycle()
-                    .on_heartbeat_response(listener, cx, controller, answer);
+                    .on_heartbeat_response(listener, cx, controller, result);
             });
     }
 
-    // RENAME local next delay
-    // RENAME local waits awaits_transition
     fn on_heartbeat_response(
         &self,
         listener: &dyn LifecycleListener,
@@ -279,7 +273,7 @@ impl Lifecycle {
             Ok(response) => ErrorCode::from_code(response.error_code),
             Err(_) => Some(ErrorCode::NetworkException),
         };
-        let mut next = Duration::ZERO;
+        let mut delay = Duration::ZERO;
         let mut shut_down = false;
         let lacks_metadata = self.metadata_log.is_stalled();
         {
@@ -303,14 +297,14 @@ impl Lifecycle {
                 shut_down = state.stopping && response.should_shut_down;
                 let is_impaired =
                     state.was_unfenced && (lacks_metadata || self.replicas.hung_disks.is_hung());
-                let waits = (!state.running && !is_impaired) || state.stopping;
-                next = if waits {
+                let awaits_transition = (!state.running && !is_impaired) || state.stopping;
+                delay = if awaits_transition {
                     FAST_HEARTBEAT_INTERVAL
                 } else {
                     self.heartbeat_interval
                 };
-                if std::mem::take(&mut state.heartbeat_again) {
-                    next = Duration::ZERO;
+                if std::mem::take(&mut state.needs_another_heartbeat) {
+                    delay = Duration::ZERO;
                 }
             }
         }
@@ -324,12 +318,12 @@ impl Lifecycle {
             _ => {
                 self.shared.controllers.note_not_active(controller, None);
                 self.record_join_failure(cx.now, JoinFailure::NoController);
-                next = self.shared.controllers.retry_delay();
+                delay = self.shared.controllers.retry_delay();
             }
         }
-        let at = cx.now.instant + next;
+        let at = cx.now.instant + delay;
         locked(&self.state).heartbeat_at = at;
-        if next.is_zero() {
+        if delay.is_zero() {
             return self.advance(listener, cx);
         }
         self.shared
@@ -339,38 +333,34 @@ impl Lifecycle {
 
     /// Checks the metadata image for this broker's registration. Sends a heartbeat when it first
     /// appears, and notifies the listener when the broker is first unfenced.
-    // RENAME local known broker
-    // RENAME local own is_own_registration
-    // RENAME local let_in newly_unfenced
-    // RENAME local serves is_unfenced
     pub(crate) fn check_own_registration(
         &self,
         listener: &dyn LifecycleListener,
         cx: &mut Context<'_>,
     ) {
         let image = self.shared.image.load();
-        let registered = image.broker(self.shared.id).map(|known| known.epoch);
-        let (caught_up, let_in) = {
+        let registered = image.broker(self.shared.id).map(|broker| broker.epoch);
+        let (caught_up, newly_unfenced) = {
             let mut state = locked(&self.state);
             let epoch = self.shared.controllers.broker_epoch();
-            let own = epoch.is_some() && registered == epoch;
-            let first = own && !state.applied_own_registration;
-            state.applied_own_registration |= own;
+            let is_own_registration = epoch.is_some() && registered == epoch;
+            let first = is_own_registration && !state.applied_own_registration;
+            state.applied_own_registration |= is_own_registration;
             let fenced = image
                 .broker(self.shared.id)
-                .is_some_and(|known| known.fenced);
-            if own && !fenced && !state.running {
+                .is_some_and(|broker| broker.fenced);
+            if is_own_registration && !fenced && !state.running {
                 state.running = true;
                 log_unfenced();
             }
             if first {
                 state.heartbeat_at = cx.now.instant;
-                state.heartbeat_again = state.heartbeat_in_flight;
+                state.needs_another_heartbeat = state.heartbeat_in_flight;
             }
-            let serves = own && !fenced;
-            let let_in = serves && !state.was_unfenced;
-            state.was_unfenced |= serves;
-            (first, let_in)
+            let is_unfenced = is_own_registration && !fenced;
+            let newly_unfenced = is_unfenced && !state.was_unfenced;
+            state.was_unfenced |= is_unfenced;
+            (first, newly_unfenced)
         };
         if caught_up {
             self.replicas.mark_reassigned_logs_stray(cx.now);
@@ -379,7 +369,7 @@ impl Lifecycle {
             }
             self.advance(listener, cx);
         }
-        if let_in {
+        if newly_unfenced {
             listener.on_started(cx);
         }
     }
@@ -395,7 +385,7 @@ impl Lifecycle {
         {
             let mut state = locked(&self.state);
             state.heartbeat_at = cx.now.instant;
-            state.heartbeat_again = state.heartbeat_in_flight;
+            state.needs_another_heartbeat = state.heartbeat_in_flight;
         }
         self.advance(listener, cx);
     }
@@ -409,14 +399,16 @@ impl Lifecycle {
             state.stopping = true;
             state.last_response_at = cx.now.instant;
             state.heartbeat_at = cx.now.instant;
-            state.heartbeat_again = state.heartbeat_in_flight;
+            state.needs_another_heartbeat = state.heartbeat_in_flight;
             self.shared.controllers.broker_epoch().is_some()
         };
         if registered && self.shared.config.controlled_shutdown_enable {
-            let forgotten_at = cx.now.instant + self.session_timeout;
-            self.shared
-                .deadlines
-                .schedule(forgotten_at, TimerEvent::Task(Task::Lifecycle), cx.out);
+            let session_deadline = cx.now.instant + self.session_timeout;
+            self.shared.deadlines.schedule(
+                session_deadline,
+                TimerEvent::Task(Task::Lifecycle),
+                cx.out,
+            );
             return self.advance(listener, cx);
         }
         self.finish_shutdown(listener, cx);
@@ -486,7 +478,3 @@ pub(crate) fn controller_features() -> Vec<(&'static str, i16, i16)> {
         .map(|(name, range)| (name, range.min, range.max))
         .collect()
 }
-// RENAME all answer result
-// RENAME all why reason
-// RENAME all give_up_at deadline
-// RENAME all forgotten_at session_deadline

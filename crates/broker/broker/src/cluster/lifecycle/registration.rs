@@ -56,24 +56,24 @@ impl Registration {
             config.rack,
             controller_features()
         );
-        let before = directories
+        let saved = directories
             .first()
             .and_then(LogDirectory::pending_registration);
-        let is_known_to_all = directories
+        let is_saved_everywhere = directories
             .iter()
-            .all(|it| it.pending_registration() == before);
-        let asked = before
-            .filter(|_| is_known_to_all)
-            .and_then(|before| before.split_once(' '))
-            .filter(|(_, said)| *said == contents)
+            .all(|it| it.pending_registration() == saved);
+        let previous_incarnation = saved
+            .filter(|_| is_saved_everywhere)
+            .and_then(|saved| saved.split_once(' '))
+            .filter(|(_, saved_contents)| *saved_contents == contents)
             .and_then(|(incarnation, _)| incarnation.parse().ok());
-        if let Some(incarnation) = asked {
+        if let Some(incarnation) = previous_incarnation {
             tracing::info!(
                 name: "a registration is repeated", %incarnation,
                 "repeating the registration of the previous process, which received no response"
             );
         }
-        let incarnation = asked.unwrap_or(fresh);
+        let incarnation = previous_incarnation.unwrap_or(fresh);
         // If any directory was shut down uncleanly, the whole broker reports an unclean shutdown.
         let epochs = directories
             .iter()
@@ -143,10 +143,10 @@ impl Lifecycle {
             .target(LANE_CONTROL, self.session_timeout);
         let controller = to.node;
         self.calls
-            .send(cx, to, request, move |listener, cx, answer| {
+            .send(cx, to, request, move |listener, cx, result| {
                 listener
                     .lifecycle()
-                    .on_registered(listener, cx, controller, answer);
+                    .on_registered(listener, cx, controller, result);
             });
     }
 
@@ -183,18 +183,18 @@ impl Lifecycle {
                 self.replicas.send_proposals(cx);
             }
             (Ok(Some(ErrorCode::InconsistentClusterId)), _) => {
-                let why = format!(
+                let reason = format!(
                     "controller {controller} belongs to another cluster than the log directories, \
                      which belong to cluster {}: check {} and log.dirs",
                     self.shared.cluster_id().unwrap_or_default(),
                     controller_address_setting(&self.shared.config)
                 );
-                cx.out.push(Output::Exit(why));
+                cx.out.push(Output::Exit(reason));
             }
             (Ok(Some(error)), _) if error != ErrorCode::NotController => {
-                let obstacle = JoinFailure::Rejected { controller, error };
-                let after = self.record_join_failure(cx.now, obstacle);
-                self.retry_registration(cx, after);
+                let failure = JoinFailure::Rejected { controller, error };
+                let delay = self.record_join_failure(cx.now, failure);
+                self.retry_registration(cx, delay);
             }
             _ => {
                 self.shared.controllers.note_not_active(controller, None);
@@ -204,8 +204,8 @@ impl Lifecycle {
         }
     }
 
-    pub(super) fn retry_registration(&self, cx: &mut Context<'_>, after: Duration) {
-        let at = cx.now.instant + after;
+    pub(super) fn retry_registration(&self, cx: &mut Context<'_>, delay: Duration) {
+        let at = cx.now.instant + delay;
         {
             let mut state = locked(&self.state);
             state.registering = false;
@@ -217,11 +217,3 @@ impl Lifecycle {
             .schedule(at, TimerEvent::Task(Task::Lifecycle), cx.out);
     }
 }
-// RENAME all answer result
-// RENAME all why reason
-// RENAME all obstacle failure
-// RENAME all after delay
-// RENAME all said saved_contents
-// RENAME all asked previous_incarnation
-// RENAME all before saved
-// RENAME all is_known_to_all is_saved_everywhere

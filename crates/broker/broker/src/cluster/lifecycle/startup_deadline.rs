@@ -11,26 +11,26 @@ impl Lifecycle {
     /// Returns the exit message if the initial registration or the report of a failed log directory
     /// has timed out.
     pub(super) fn fatal_timeout(&self, now: Now) -> Option<String> {
-        let gives_up = {
+        let registration_failure = {
             let state = locked(&self.state);
             (now.instant >= state.registration_deadline && !state.stopping)
                 .then(|| state.join_failures.last())
         };
-        if let Some(obstacle) = gives_up {
+        if let Some(failure) = registration_failure {
             return Some(format!(
                 "broker {} is not registered after initial.broker.registration.timeout.ms={}: {}. \
                  Then start the broker again",
                 self.shared.id,
                 self.initial_registration_timeout.as_millis(),
-                join_failure::describe_join_failure(&self.shared, obstacle)
+                join_failure::describe_join_failure(&self.shared, failure)
             ));
         }
         let state = locked(&self.state);
-        let unreported = self
+        let failed_at = self
             .replicas
             .offline
             .failed_at(state.directories_reported)?;
-        (now.instant >= unreported + self.directory_failure_timeout).then(|| {
+        (now.instant >= failed_at + self.directory_failure_timeout).then(|| {
             format!(
                 "a log directory has failed, and no controller has acknowledged that within \
                  log.dir.failure.timeout.ms={}, so its partitions may have no leader: replace the \
@@ -47,14 +47,10 @@ impl Lifecycle {
         listener: &dyn LifecycleListener,
         cx: &mut Context<'_>,
     ) {
-        let reported_by = cx.now.instant + self.directory_failure_timeout;
+        let deadline = cx.now.instant + self.directory_failure_timeout;
         self.shared
             .deadlines
-            .schedule(reported_by, TimerEvent::Task(Task::Lifecycle), cx.out);
+            .schedule(deadline, TimerEvent::Task(Task::Lifecycle), cx.out);
         self.heartbeat_now(listener, cx);
     }
 }
-// RENAME all gives_up registration_failure
-// RENAME all obstacle failure
-// RENAME all unreported failed_at
-// RENAME all reported_by deadline

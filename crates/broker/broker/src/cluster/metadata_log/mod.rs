@@ -26,7 +26,7 @@ use replicas::runtime::sync::Mutex;
 use replicas::{Replicas, locked};
 use types::{BrokerId, ControllerEpoch, IncarnationId, Instant, Offset, TopicId};
 
-use self::wire::{FetchPosition, decode_records, metadata_fetch, snapshot_request};
+use self::wire::{FetchPosition, decode_records, metadata_fetch_request, snapshot_request};
 use super::controller_address_setting;
 
 pub(crate) use self::wire::metadata_end;
@@ -73,8 +73,7 @@ struct State {
     /// because replaying them one by one would make the broker lead partitions in obsolete epochs.
     is_caught_up: bool,
     /// Topics that were deleted by a metadata record before the broker caught up.
-    // RENAME removed_before topics_deleted_during_catch_up
-    removed_before: BTreeMap<TopicId, Arc<metadata::Topic>>,
+    topics_deleted_during_catch_up: BTreeMap<TopicId, Arc<metadata::Topic>>,
 }
 
 /// A Fetch or FetchSnapshot request that has been sent and not yet fully processed.
@@ -123,7 +122,7 @@ impl MetadataFetcher {
             snapshot: None,
             is_stalled: false,
             is_caught_up: false,
-            removed_before: BTreeMap::new(),
+            topics_deleted_during_catch_up: BTreeMap::new(),
         };
         Self {
             shared: Arc::clone(shared),
@@ -163,9 +162,14 @@ impl MetadataFetcher {
     /// controller.
     pub(crate) fn switch_controller(&self, controller: BrokerId) {
         let mut state = locked(&self.state);
-        let is_open = |question: &InFlightRequest| !question.has_response;
-        let elsewhere = |question: &InFlightRequest| is_open(question) && question.to != controller;
-        if state.in_flight.as_ref().is_some_and(elsewhere) {
+        let is_pending = |request: &InFlightRequest| !request.has_response;
+        let is_for_other_controller =
+            |request: &InFlightRequest| is_pending(request) && request.to != controller;
+        if state
+            .in_flight
+            .as_ref()
+            .is_some_and(is_for_other_controller)
+        {
             state.in_flight = None;
             state.snapshot = None;
         }
@@ -176,10 +180,10 @@ impl MetadataFetcher {
     /// received.
     fn accept_response(&self, number: u64) -> bool {
         let mut state = locked(&self.state);
-        let question = state.in_flight.as_mut();
-        let waited_for = question.filter(|it| it.number == number && !it.has_response);
-        waited_for
-            .map(|question| question.has_response = true)
+        let request = state.in_flight.as_mut();
+        let matching = request.filter(|it| it.number == number && !it.has_response);
+        matching
+            .map(|request| request.has_response = true)
             .is_some()
     }
 
@@ -205,12 +209,12 @@ impl MetadataFetcher {
                 .map(|snapshot| (snapshot.end_offset, snapshot.epoch, snapshot.received.len()));
             (state.requests_sent, state.position, snapshot)
         };
-        let to = |patience| Target {
+        let to = |timeout| Target {
             node: controller,
             endpoint,
             role: environment::Role::Controller,
             lane: LANE_METADATA,
-            timeout: patience,
+            timeout,
         };
         if let Some((end_offset, epoch, received)) = snapshot {
             let leader_epoch = position.leader_epoch;
@@ -218,20 +222,20 @@ impl MetadataFetcher {
             let to = to(SNAPSHOT_TIMEOUT);
             return self
                 .calls
-                .send(cx, to, request, move |listener, cx, answer| {
+                .send(cx, to, request, move |listener, cx, result| {
                     listener
                         .metadata_log()
-                        .on_snapshot_fetched(listener, cx, number, answer);
+                        .on_snapshot_fetched(listener, cx, number, result);
                 });
         }
         let max_bytes = self.shared.config.quorum.fetch_bytes_max;
-        let request = metadata_fetch(&self.shared, position, LONG_POLL, max_bytes);
+        let request = metadata_fetch_request(&self.shared, position, LONG_POLL, max_bytes);
         let to = to(LONG_POLL + self.shared.controllers.short_timeout());
         self.calls
-            .send(cx, to, request, move |listener, cx, answer| {
+            .send(cx, to, request, move |listener, cx, result| {
                 listener
                     .metadata_log()
-                    .on_metadata_fetched(listener, cx, controller, number, answer);
+                    .on_metadata_fetched(listener, cx, controller, number, result);
             });
     }
 
@@ -240,7 +244,7 @@ impl MetadataFetcher {
         let position = locked(&self.state).position;
         // Only the high watermark is needed, and a large response would delay the heartbeats on
         // this connection.
-        metadata_fetch(&self.shared, position, Duration::ZERO, 1)
+        metadata_fetch_request(&self.shared, position, Duration::ZERO, 1)
     }
 
     /// Applies a Fetch response and triggers the next request.
@@ -256,7 +260,7 @@ impl MetadataFetcher {
             return;
         }
         let partition = call_result.ok().and_then(|response| {
-            self.shared.learn_leader(&response.node_endpoints);
+            self.shared.add_leader_endpoints(&response.node_endpoints);
             let error = ErrorCode::from_code(response.error_code);
             let topic = response.responses.into_iter().next();
             let partition = topic.and_then(|topic| topic.partitions.into_iter().next());
@@ -266,10 +270,10 @@ impl MetadataFetcher {
             self.shared.controllers.note_not_active(controller, None);
             return self.back_off(cx);
         };
-        let learned = self.update_controller(controller, &partition);
+        let is_new_epoch = self.update_controller(controller, &partition);
         if ErrorCode::from_code(partition.error_code) != Some(ErrorCode::None) {
             // The response revealed a newer controller epoch, so retry immediately.
-            return if learned {
+            return if is_new_epoch {
                 self.end_fetch();
                 self.fetch_if_idle(cx)
             } else {
@@ -299,10 +303,10 @@ impl MetadataFetcher {
                 cx.out,
             );
         } else if let Some(records) = partition.records
-            && let Err(why) =
+            && let Err(reason) =
                 self.apply_records(listener, cx, records.into_bytes().unwrap_or_default())
         {
-            return exit_with_metadata_error(&self.shared, &why, cx.out);
+            return exit_with_metadata_error(&self.shared, &reason, cx.out);
         }
 
         let caught_up_at = self.caught_up_at(Offset(partition.high_watermark));
@@ -329,26 +333,26 @@ impl MetadataFetcher {
     /// Updates the known quorum leader from a response. Returns whether its epoch is new.
     fn update_controller(&self, queried: BrokerId, partition: &PartitionData) -> bool {
         let leader = &partition.current_leader;
-        let mut learned = false;
+        let mut is_new_epoch = false;
         if leader.leader_epoch >= 0 {
             let mut state = locked(&self.state);
-            learned = ControllerEpoch(leader.leader_epoch) > state.position.leader_epoch;
+            is_new_epoch = ControllerEpoch(leader.leader_epoch) > state.position.leader_epoch;
             state.position.leader_epoch = state
                 .position
                 .leader_epoch
                 .max(ControllerEpoch(leader.leader_epoch));
         }
         // Only ZooKeeper mode needs this. A KRaft quorum stores the leader epoch in its own logs.
-        if learned && self.shared.config.zookeeper.is_some() {
+        if is_new_epoch && self.shared.config.zookeeper.is_some() {
             self.replicas
                 .write_controller_epoch(ControllerEpoch(leader.leader_epoch));
         }
         let hint = (leader.leader_id >= 0).then_some(BrokerId(leader.leader_id));
-        let refused = ErrorCode::from_code(partition.error_code) != Some(ErrorCode::None);
-        if refused && hint != Some(queried) {
+        let is_rejected = ErrorCode::from_code(partition.error_code) != Some(ErrorCode::None);
+        if is_rejected && hint != Some(queried) {
             self.shared.controllers.note_not_active(queried, hint);
         }
-        learned
+        is_new_epoch
     }
 
     /// Appends a snapshot chunk, and loads the snapshot once it is complete.
@@ -362,22 +366,22 @@ impl MetadataFetcher {
         if !self.accept_response(number) {
             return;
         }
-        let piece = call_result.ok().and_then(|response| {
+        let chunk = call_result.ok().and_then(|response| {
             let topic = response.topics.into_iter().next()?;
             topic.partitions.into_iter().next()
         });
-        let whole = {
+        let complete = {
             let mut state = locked(&self.state);
-            match (piece, &mut state.snapshot) {
-                (Some(piece), Some(snapshot))
-                    if piece.error_code == 0
-                        && usize::try_from(piece.position) == Ok(snapshot.received.len()) =>
+            match (chunk, &mut state.snapshot) {
+                (Some(chunk), Some(snapshot))
+                    if chunk.error_code == 0
+                        && usize::try_from(chunk.position) == Ok(snapshot.received.len()) =>
                 {
-                    let bytes = piece.unaligned_records.into_bytes().unwrap_or_default();
+                    let bytes = chunk.unaligned_records.into_bytes().unwrap_or_default();
                     snapshot.received.extend_from_slice(&bytes);
-                    let whole = u64::try_from(piece.size) == Ok(snapshot.received.len() as u64);
+                    let complete = u64::try_from(chunk.size) == Ok(snapshot.received.len() as u64);
                     state.is_stalled = false;
-                    whole.then(|| state.snapshot.take()).flatten()
+                    complete.then(|| state.snapshot.take()).flatten()
                 }
                 _ => {
                     state.snapshot = None;
@@ -386,10 +390,10 @@ impl MetadataFetcher {
                 }
             }
         };
-        if let Some(snapshot) = whole
-            && let Err(why) = self.load_snapshot(listener, cx, snapshot)
+        if let Some(snapshot) = complete
+            && let Err(reason) = self.load_snapshot(listener, cx, snapshot)
         {
-            return exit_with_metadata_error(&self.shared, &why, cx.out);
+            return exit_with_metadata_error(&self.shared, &reason, cx.out);
         }
         self.end_fetch();
         listener.on_fetch_completed(cx);
@@ -410,7 +414,7 @@ impl MetadataFetcher {
         for batch in Batch::split(received.freeze()) {
             let batch = batch.map_err(|error| error.to_string())?;
             if batch.header().is_control() {
-                self.shared.learn_voters(&batch);
+                self.shared.apply_voters_record(&batch);
             }
             all.extend(decode_records(&batch)?);
         }
@@ -452,7 +456,7 @@ impl MetadataFetcher {
                 listener.on_metadata(cx, image, &delta);
                 self.shared.apply_connection_limits(&delta, cx.out);
             } else {
-                self.shared.learn_voters(&batch);
+                self.shared.apply_voters_record(&batch);
                 let position = Position {
                     epoch,
                     offset: header.last_offset(),
@@ -481,41 +485,31 @@ impl MetadataFetcher {
         }
         for (id, removed) in &delta.removed_topics {
             if removed.cause == RemovalCause::ByRecord {
-                state.removed_before.insert(*id, removed.last_state.clone());
+                state
+                    .topics_deleted_during_catch_up
+                    .insert(*id, removed.last_state.clone());
             }
         }
         let registered = image
             .broker(self.shared.id)
-            .map(|known| known.incarnation_id);
+            .map(|broker| broker.incarnation_id);
         if registered != Some(incarnation) {
             return CatchUp::InProgress;
         }
         state.is_caught_up = true;
         CatchUp::JustCompleted(
-            std::mem::take(&mut state.removed_before)
+            std::mem::take(&mut state.topics_deleted_during_catch_up)
                 .into_values()
                 .collect(),
         )
     }
 }
 
-fn exit_with_metadata_error(shared: &Shared, why: &str, out: &mut Vec<Output>) {
+fn exit_with_metadata_error(shared: &Shared, reason: &str, out: &mut Vec<Output>) {
     out.push(Output::Exit(format!(
-        "broker {} cannot replicate the cluster's metadata: {why}. Check that {} names the \
+        "broker {} cannot replicate the cluster's metadata: {reason}. Check that {} names the \
          controllers of this cluster",
         shared.id,
         controller_address_setting(&shared.config)
     )));
 }
-// RENAME all answer result
-// RENAME all why reason
-// RENAME all question request
-// RENAME all patience timeout
-// RENAME all is_open is_pending
-// RENAME all elsewhere is_for_other_controller
-// RENAME all waited_for matching
-// RENAME all learned is_new_epoch
-// RENAME all refused is_rejected
-// RENAME all piece chunk
-// RENAME all whole complete
-// RENAME all known broker

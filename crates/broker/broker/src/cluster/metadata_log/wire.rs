@@ -34,16 +34,15 @@ pub(super) struct FetchPosition {
 /// broker fetches as a client.
 fn metadata_replica_id(shared: &Shared) -> i32 {
     let mut voters = shared.config.quorum.voters.iter();
-    let votes = voters.any(|voter| voter.id == shared.id);
-    if votes && shared.config.zookeeper.is_none() {
+    let is_voter = voters.any(|voter| voter.id == shared.id);
+    if is_voter && shared.config.zookeeper.is_none() {
         BrokerId::NONE.0
     } else {
         shared.id.0
     }
 }
 
-// RENAME metadata_fetch metadata_fetch_request
-pub(super) fn metadata_fetch(
+pub(super) fn metadata_fetch_request(
     shared: &Shared,
     position: FetchPosition,
     wait: Duration,
@@ -133,4 +132,3 @@ pub(super) fn decode_records(batch: &Batch) -> Result<Vec<Record>, String> {
         })
         .collect()
 }
-// RENAME all votes is_voter

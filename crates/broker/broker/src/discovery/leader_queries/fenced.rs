@@ -35,8 +35,7 @@ impl RecentlyFenced {
         now: Instant,
         limit: Duration,
     ) -> bool {
-        let known = locked(&self.0).get(&broker.id).copied();
-        known.is_some_and(|(epoch, since)| epoch == broker.epoch && now.since(since) < limit)
+        let entry = locked(&self.0).get(&broker.id).copied();
+        entry.is_some_and(|(epoch, since)| epoch == broker.epoch && now.since(since) < limit)
     }
 }
-// RENAME all known entry

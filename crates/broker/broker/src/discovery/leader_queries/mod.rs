@@ -23,7 +23,7 @@ use replicas::runtime::sync::Mutex;
 use types::{BrokerId, Instant, Now};
 
 use super::Discovery;
-use super::find_coordinator::{coordinator_response, topic_of};
+use super::find_coordinator::{coordinator_response, internal_topic_for};
 use super::metadata::metadata_response;
 use crate::api::request::Request;
 
@@ -89,22 +89,25 @@ impl WaitingRequest {
 
     /// Returns whether a requested topic has a leader that matches `leaders`.
     fn involves_leader(&self, leaders: &dyn Fn(BrokerId) -> bool, image: &Image) -> bool {
-        let is_led = |topic: &Topic| {
+        let has_matching_leader = |topic: &Topic| {
             let mut partitions = topic.partitions.values();
             partitions.any(|partition| leaders(partition.leader))
         };
         match &self.query {
             LeaderQuery::FindCoordinator(body) => {
-                let topic = topic_of(body.key_type);
+                let topic = internal_topic_for(body.key_type);
                 let topic = topic.and_then(|topic| image.topics().by_name(topic));
-                topic.is_some_and(|topic| is_led(topic))
+                topic.is_some_and(|topic| has_matching_leader(topic))
             }
             LeaderQuery::Metadata(body) => match &body.topics {
-                None => image.topics().iter().any(|topic| is_led(topic)),
-                Some(asked) => asked
+                None => image
+                    .topics()
                     .iter()
-                    .filter_map(|asked| requested_topic(image, asked))
-                    .any(is_led),
+                    .any(|topic| has_matching_leader(topic)),
+                Some(requested) => requested
+                    .iter()
+                    .filter_map(|requested| requested_topic(image, requested))
+                    .any(has_matching_leader),
             },
         }
     }
@@ -116,11 +119,13 @@ impl WaitingRequest {
             return false;
         };
         let image = shared.image.load();
-        let asked = body.topics.iter().flatten();
-        let topics = asked.filter_map(|asked| requested_topic(&image, asked));
+        let requested = body.topics.iter().flatten();
+        let topics = requested.filter_map(|requested| requested_topic(&image, requested));
         let mut partitions = topics.flat_map(|topic| topic.partitions.values());
-        let own = shared.id;
-        partitions.any(|partition| partition.leader != own && partition.replicas.contains(&own))
+        let broker_id = shared.id;
+        partitions.any(|partition| {
+            partition.leader != broker_id && partition.replicas.contains(&broker_id)
+        })
     }
 }
 
@@ -148,8 +153,7 @@ pub(crate) struct LeaderQueries {
 
 impl LeaderQueries {
     /// Drops the parked requests of a closed connection.
-    // RENAME forget remove_connection
-    pub(crate) fn forget(&self, connection: ConnectionId) {
+    pub(crate) fn remove_connection(&self, connection: ConnectionId) {
         locked(&self.parked).retain(|parked| !parked.request.is_from(connection));
     }
 }
@@ -160,33 +164,33 @@ pub(crate) fn respond_or_park(
     cx: &mut Context<'_>,
     request: WaitingRequest,
 ) -> Reply {
-    let names_followed = request.involves_followed_partition(&discovery.shared);
+    let involves_followed = request.involves_followed_partition(&discovery.shared);
     let unreachable = &discovery.replicas.unreachable;
-    if !names_followed && !unreachable.has_recent() {
+    if !involves_followed && !unreachable.has_recent() {
         return request.reply(discovery, cx.now);
     }
     let mut parked = locked(&discovery.leader_queries.parked);
-    if !names_followed {
+    if !involves_followed {
         let recent = unreachable.recent(cx.now.instant);
         if !request.involves_leader(&|id| recent.contains(&id), &discovery.shared.image.load()) {
             drop(parked);
             return request.reply(discovery, cx.now);
         }
     }
-    let until = match names_followed {
+    let until = match involves_followed {
         true => cx.now.instant + FAILURE_DETECTION_DELAY,
         false => cx.now.instant,
     };
     // Park at most one request per connection. A newer request releases the earlier one.
     let connection = request.to.id.connection;
-    let same = |parked: &ParkedQuery| parked.request.is_from(connection);
-    let earlier = parked.iter().position(same);
-    let earlier = earlier.map(|place| parked.swap_remove(place));
+    let is_same_connection = |parked: &ParkedQuery| parked.request.is_from(connection);
+    let earlier = parked.iter().position(is_same_connection);
+    let earlier = earlier.map(|index| parked.swap_remove(index));
     parked.push(ParkedQuery { request, until });
     drop(parked);
-    if names_followed {
-        let due = TimerEvent::Task(Task::LeaderQueries);
-        discovery.shared.deadlines.schedule(until, due, cx.out);
+    if involves_followed {
+        let event = TimerEvent::Task(Task::LeaderQueries);
+        discovery.shared.deadlines.schedule(until, event, cx.out);
     }
     if let Some(earlier) = earlier {
         earlier.request.respond(discovery, cx);
@@ -198,7 +202,10 @@ pub(crate) fn respond_or_park(
 
 /// Rechecks the parked requests after a timer has fired or a leader has become reachable again.
 pub(crate) fn recheck(discovery: &Discovery, cx: &mut Context<'_>) {
-    discovery.replicas.unreachable.review(cx.now.instant);
+    discovery
+        .replicas
+        .unreachable
+        .refresh_recent(cx.now.instant);
     respond_to_ready(discovery, cx);
 }
 
@@ -257,16 +264,9 @@ mod tests {
             let until = Instant(1);
             locked(&queries.parked).push(ParkedQuery { request, until });
         }
-        queries.forget(ConnectionId(1));
+        queries.remove_connection(ConnectionId(1));
         let left = locked(&queries.parked);
         assert_eq!(left.len(), 1);
         assert!(left[0].request.is_from(ConnectionId(2)));
     }
 }
-// RENAME all asked requested
-// RENAME all own broker_id
-// RENAME all names_followed involves_followed
-// RENAME all place index
-// RENAME all same is_same_connection
-// RENAME all due event
-// RENAME all is_led has_matching_leader

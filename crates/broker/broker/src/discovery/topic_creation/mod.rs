@@ -46,8 +46,7 @@ pub(crate) struct TopicCreation {
 
 #[derive(Debug, Default)]
 struct State {
-    // RENAME next last_request_number
-    next: u64,
+    last_request_number: u64,
     parked: BTreeMap<u64, ParkedRequest>,
     /// Topics whose creation is in flight, with the request that caused it.
     in_flight: BTreeMap<TopicName, Origin>,
@@ -56,8 +55,7 @@ struct State {
 
 impl TopicCreation {
     /// Drops the parked requests of a closed connection.
-    // RENAME forget remove_connection
-    pub(crate) fn forget(&self, connection: ConnectionId) {
+    pub(crate) fn remove_connection(&self, connection: ConnectionId) {
         let mut state = locked(&self.state);
         state
             .parked
@@ -78,42 +76,41 @@ pub(crate) fn create_and_park(
         origin: request.origin(),
         waits_for,
     };
-    let (number, wanted) = {
+    let (number, to_create) = {
         let mut state = locked(&discovery.topic_creation.state);
-        let wanted: Vec<TopicName> = parked
+        let to_create: Vec<TopicName> = parked
             .waits_for
             .iter()
             .filter(|name| !state.in_flight.contains_key(*name))
             .cloned()
             .collect();
-        for name in &wanted {
+        for name in &to_create {
             state.in_flight.insert(name.clone(), parked.origin.clone());
             state.failed.remove(name);
         }
-        state.next += 1;
-        let number = state.next;
+        state.last_request_number += 1;
+        let number = state.last_request_number;
         state.parked.insert(number, parked);
-        (number, wanted)
+        (number, to_create)
     };
     discovery.shared.deadlines.schedule(
         cx.now.instant + CREATION_TIMEOUT,
         TimerEvent::Metadata(number),
         cx.out,
     );
-    if wanted.is_empty() {
+    if to_create.is_empty() {
         // The topics may have appeared between the lookup and parking.
         return respond_to_ready(discovery, cx);
     }
-    send_create_topics(discovery, cx, &wanted);
+    send_create_topics(discovery, cx, &to_create);
 }
 
-// RENAME local answer result
-fn send_create_topics(discovery: &Discovery, cx: &mut Context<'_>, wanted: &[TopicName]) {
+fn send_create_topics(discovery: &Discovery, cx: &mut Context<'_>, to_create: &[TopicName]) {
     let image = discovery.shared.image.load();
     // Fenced brokers count: the controller assigns replicas to them, and a replication factor that
     // was reduced during an outage would stay reduced.
     let registered = image.brokers().len();
-    let mut topics: Vec<_> = wanted
+    let mut topics: Vec<_> = to_create
         .iter()
         .map(|name| {
             topic_spec::creatable_topic(&discovery.shared.config, name.as_str(), registered)
@@ -133,12 +130,11 @@ fn send_create_topics(discovery: &Discovery, cx: &mut Context<'_>, wanted: &[Top
     let controller = to.node;
     discovery
         .calls
-        .send(cx, to, request, move |discovery, cx, answer| {
-            on_topics_created(discovery, cx, controller, answer);
+        .send(cx, to, request, move |discovery, cx, result| {
+            on_topics_created(discovery, cx, controller, result);
         });
 }
 
-// RENAME local answer accepted
 fn on_topics_created(
     discovery: &Discovery,
     cx: &mut Context<'_>,
@@ -146,11 +142,11 @@ fn on_topics_created(
     call_result: Result<CreateTopicsResponse, CallError>,
 ) {
     let not_controller = ErrorCode::NotController.code();
-    let answer = call_result.ok().filter(|response| {
+    let accepted = call_result.ok().filter(|response| {
         let mut topics = response.topics.iter();
         topics.all(|topic| topic.error_code != not_controller)
     });
-    let Some(response) = answer else {
+    let Some(response) = accepted else {
         // The outcome is unknown. Retry the topics that requests are still waiting for with the
         // active controller.
         discovery
@@ -182,8 +178,8 @@ fn on_topics_created(
             Some(ErrorCode::TopicAlreadyExists) => {}
             error => {
                 let code = error.map_or("UNKNOWN", ErrorCode::name);
-                let why = topic.error_message.unwrap_or_default();
-                tracing::warn!(topic = %name, "cannot create a topic on demand: {why} ({code})");
+                let reason = topic.error_message.unwrap_or_default();
+                tracing::warn!(topic = %name, "cannot create a topic on demand: {reason} ({code})");
                 errors.push((name, error.unwrap_or(ErrorCode::UnknownServerError)));
             }
         }
@@ -212,28 +208,28 @@ fn cache_errors<'a>(
 /// Retries the creation of awaited topics that neither exist nor are in flight.
 pub(crate) fn resume(discovery: &Discovery, cx: &mut Context<'_>) {
     let image = discovery.shared.image.load();
-    let wanted: Vec<TopicName> = {
+    let to_create: Vec<TopicName> = {
         let mut state = locked(&discovery.topic_creation.state);
         let State {
             parked,
-            in_flight: under_way,
+            in_flight: pending_topics,
             ..
         } = &mut *state;
-        let mut wanted = Vec::new();
+        let mut to_create = Vec::new();
         for parked in parked.values() {
             for name in &parked.waits_for {
-                if image.topic(name.as_str()).is_none() && !under_way.contains_key(name) {
-                    under_way.insert(name.clone(), parked.origin.clone());
-                    wanted.push(name.clone());
+                if image.topic(name.as_str()).is_none() && !pending_topics.contains_key(name) {
+                    pending_topics.insert(name.clone(), parked.origin.clone());
+                    to_create.push(name.clone());
                 }
             }
         }
-        wanted.sort();
-        wanted
+        to_create.sort();
+        to_create
     };
     drop(image);
-    if !wanted.is_empty() {
-        send_create_topics(discovery, cx, &wanted);
+    if !to_create.is_empty() {
+        send_create_topics(discovery, cx, &to_create);
     }
 }
 
@@ -330,6 +326,3 @@ mod tests {
         assert_eq!(cache.len(), names.len());
     }
 }
-// RENAME all wanted to_create
-// RENAME all why reason
-// RENAME all under_way pending_topics

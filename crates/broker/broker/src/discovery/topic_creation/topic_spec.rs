@@ -23,8 +23,8 @@ pub(super) fn creatable_topic(
         name: Text::from(name),
         ..CreatableTopic::default()
     };
-    let most = i16::try_from(registered.max(1)).unwrap_or(i16::MAX);
-    let Some(internal) = internal_topic_spec(config, name, most) else {
+    let replicas_max = i16::try_from(registered.max(1)).unwrap_or(i16::MAX);
+    let Some(internal) = internal_topic_spec(config, name, replicas_max) else {
         // A value of -1 selects the controller's default if this broker's properties file has no
         // value.
         let is_set = |key| config.static_value(key).is_some();
@@ -41,7 +41,7 @@ pub(super) fn creatable_topic(
             ..topic
         };
     };
-    let replication_factor = internal.replication_factor.min(most);
+    let replication_factor = internal.replication_factor.min(replicas_max);
     if replication_factor < internal.replication_factor {
         tracing::warn!(
             "creating topic {name} with a replication factor of {replication_factor} instead of \
@@ -116,7 +116,7 @@ fn state_topic_spec(
 ) -> InternalTopicSpec {
     let configs = configs.iter().map(|&(key, value)| (key, value.to_owned()));
     let min_in_sync = topic.min_insync_replicas.min(replicas_max);
-    let of_file = [
+    let configured = [
         ("segment.bytes", topic.segment_bytes.to_string()),
         ("min.insync.replicas", min_in_sync.to_string()),
     ];
@@ -124,7 +124,7 @@ fn state_topic_spec(
         partitions: topic.partitions,
         replication_factor: topic.replication_factor,
         factor_key,
-        configs: configs.chain(of_file).collect(),
+        configs: configs.chain(configured).collect(),
     }
 }
 
@@ -176,14 +176,11 @@ mod tests {
                 "{name}"
             );
             let value = |key: &str| {
-                let found = topic.configs.iter().find(|config| &*config.name == key);
-                found.and_then(|config| config.value.as_deref())
+                let entry = topic.configs.iter().find(|config| &*config.name == key);
+                entry.and_then(|config| config.value.as_deref())
             };
             assert_eq!(value("cleanup.policy"), Some(policy), "{name}");
             assert_eq!(value("segment.bytes"), Some("104857600"), "{name}");
         }
     }
 }
-// RENAME all most replicas_max
-// RENAME all of_file configured
-// RENAME all found entry

@@ -34,8 +34,8 @@ use types::{BrokerEpoch, BrokerId};
 use self::partition_read::PartitionRead;
 use self::read::SessionRead;
 use self::sessions::{FetchContext, FetchSessions, SessionRequest};
-use self::wire::{replica, session_failure, topic_response, update_session};
-use crate::api::access::{authorizer, is_for_brokers, topic_without_acl_check};
+use self::wire::{follower_identity, session_error_response, topic_response, update_session};
+use crate::api::access::{authorizer, is_inter_broker_connection, topic_without_acl_check};
 use crate::api::endpoints::{ClientEndpoint, client_endpoint};
 use crate::api::quotas::ClientQuotas;
 use crate::api::request::Request;
@@ -57,10 +57,9 @@ struct Parked {
 }
 
 /// Returns the consumer's rack if rack-aware replica selection is enabled (KIP-392).
-// RENAME rack consumer_rack
-fn rack(shared: &Shared, request: &Request<'_>, body: &FetchRequest) -> Option<Text> {
-    let says = request.version() >= RACK_VERSION && !body.rack_id.is_empty();
-    (says && shared.config.replica.reads_by_rack).then(|| body.rack_id.clone())
+fn consumer_rack(shared: &Shared, request: &Request<'_>, body: &FetchRequest) -> Option<Text> {
+    let has_rack = request.version() >= RACK_VERSION && !body.rack_id.is_empty();
+    (has_rack && shared.config.replica.reads_by_rack).then(|| body.rack_id.clone())
 }
 
 /// Serves Fetch requests and owns their sessions.
@@ -92,12 +91,12 @@ impl FetchHandler {
         request: &Request<'_>,
         body: FetchRequest,
     ) -> Reply {
-        let replica = replica(request.version(), &body);
+        let replica = follower_identity(request.version(), &body);
         // Without an authorizer, followers must use an inter-broker listener. With one, every read
         // checks ClusterAction instead.
         if let Some((id, _)) = replica
             && authorizer(&self.shared.config).is_none()
-            && !is_for_brokers(&self.shared, request.from)
+            && !is_inter_broker_connection(&self.shared, request.from)
         {
             return Reply::Close(format!(
                 "broker {id} fetches through listener {}, which is not the \
@@ -117,29 +116,29 @@ impl FetchHandler {
         } else {
             (0, -1)
         };
-        let named = SessionRequest {
+        let session_request = SessionRequest {
             id,
             epoch,
             uses_topic_ids: request.version() >= wire::TOPIC_ID_VERSION,
             follower: replica.map(|_| request.from.id),
         };
-        let used = match self.sessions.begin(cx.now.instant, named) {
-            Ok(used) => used,
-            Err(error) => return request.reply(&session_failure(error)),
+        let context = match self.sessions.begin(cx.now.instant, session_request) {
+            Ok(context) => context,
+            Err(error) => return request.reply(&session_error_response(error)),
         };
-        self.respond_to_displaced(cx, &used.displaced);
-        let session = &used.session;
+        self.respond_to_displaced(cx, &context.displaced);
+        let session = &context.session;
         update_session(session, request.version(), &body);
-        if session.is_empty() && !used.full {
+        if session.is_empty() && !context.full {
             // As in Kafka, an empty session is closed and the response has session ID 0.
             self.sessions.end(session);
             return request.reply(&FetchResponse::default());
         }
         let wait = Duration::from_millis(u64::try_from(body.max_wait_ms).unwrap_or(0));
-        let fetch = self.fetch_params(request, &body, replica, &used);
+        let fetch = self.fetch_params(request, &body, replica, &context);
         if session.is_empty() || wait.is_zero() {
-            let look = self.read_session(cx, session, &fetch);
-            let response = self.build_response(session, &fetch, look);
+            let read = self.read_session(cx, session, &fetch);
+            let response = self.build_response(session, &fetch, read);
             return request.reply(&response);
         }
         let deadline = cx.now.instant + wait;
@@ -150,8 +149,8 @@ impl FetchHandler {
                 if has_update {
                     schedule_watermark_update(&self.shared, cx, session);
                 }
-                let due = TimerEvent::Fetch(Arc::downgrade(session), serial);
-                self.shared.deadlines.schedule(deadline, due, cx.out);
+                let event = TimerEvent::Fetch(Arc::downgrade(session), serial);
+                self.shared.deadlines.schedule(deadline, event, cx.out);
                 Reply::Later
             }
         }
@@ -163,7 +162,7 @@ impl FetchHandler {
         request: &Request<'_>,
         body: &FetchRequest,
         replica: Option<(BrokerId, BrokerEpoch)>,
-        used: &FetchContext,
+        context: &FetchContext,
     ) -> ParkedFetch {
         let limit = match replica {
             Some(_) => u64::MAX,
@@ -188,11 +187,11 @@ impl FetchHandler {
                 (None, _) => Isolation::ReadUncommitted,
             },
             min_bytes: u64::try_from(body.min_bytes).unwrap_or(0).min(max_bytes),
-            rack: rack(&self.shared, request, body),
+            rack: consumer_rack(&self.shared, request, body),
             max_bytes,
-            full: used.full,
+            full: context.full,
             wait: 0,
-            sequence: used.sequence,
+            sequence: context.sequence,
         }
     }
 
@@ -215,21 +214,22 @@ impl FetchHandler {
         mut fetch: ParkedFetch,
     ) -> Result<(ParkedFetch, FetchResponse), Parked> {
         loop {
-            let look = self.read_session(cx, session, &fetch);
-            if look.urgent || look.bytes >= fetch.min_bytes.max(1) || fetch.min_bytes == 0 {
-                let response = self.build_response(session, &fetch, look);
+            let read = self.read_session(cx, session, &fetch);
+            if read.urgent || read.bytes >= fetch.min_bytes.max(1) || fetch.min_bytes == 0 {
+                let response = self.build_response(session, &fetch, read);
                 return Ok((fetch, response));
             }
-            let unreported = |found: &&PartitionRead| found.has_records() || found.has_update;
-            for found in look.partitions.iter().filter(unreported) {
-                session.keep_dirty(&found.key);
+            let unreported =
+                |partition: &&PartitionRead| partition.has_records() || partition.has_update;
+            for partition in read.partitions.iter().filter(unreported) {
+                session.keep_dirty(&partition.key);
             }
             match session.park(fetch) {
                 Ok(serial) => {
-                    let has_update = look.has_update;
+                    let has_update = read.has_update;
                     return Err(Parked { serial, has_update });
                 }
-                Err(ParkError::Changed(again)) => fetch = *again,
+                Err(ParkError::Changed(returned)) => fetch = *returned,
                 Err(ParkError::Superseded(fetch)) => {
                     let response = self.read_available(cx, session, &fetch);
                     return Ok((*fetch, response));
@@ -262,14 +262,14 @@ impl FetchHandler {
             return;
         };
         loop {
-            let look = self.read_session(cx, &session, &fetch);
-            if look.urgent || look.has_update || look.bytes > 0 {
-                let response = self.build_response(&session, &fetch, look);
+            let read = self.read_session(cx, &session, &fetch);
+            if read.urgent || read.has_update || read.bytes > 0 {
+                let response = self.build_response(&session, &fetch, read);
                 return fetch.to.send(&response, cx.out);
             }
             match session.park(fetch) {
                 Ok(_) => return,
-                Err(ParkError::Changed(again)) => fetch = *again,
+                Err(ParkError::Changed(returned)) => fetch = *returned,
                 Err(ParkError::Superseded(fetch)) => {
                     return self.complete_parked_fetch(cx, &session, &fetch);
                 }
@@ -305,8 +305,8 @@ impl FetchHandler {
         session: &Arc<FetchSession>,
         fetch: &ParkedFetch,
     ) -> FetchResponse {
-        let look = self.read_session(cx, session, fetch);
-        self.build_response(session, fetch, look)
+        let read = self.read_session(cx, session, fetch);
+        self.build_response(session, fetch, read)
     }
 
     /// Builds the response from a read, and records in the session what has been sent.
@@ -316,8 +316,8 @@ impl FetchHandler {
         fetch: &ParkedFetch,
         read: SessionRead,
     ) -> FetchResponse {
-        if let Some(refusal) = self.throttled_response(session, fetch, &read) {
-            return refusal;
+        if let Some(throttled) = self.throttled_response(session, fetch, &read) {
+            return throttled;
         }
         let mut response = FetchResponse {
             session_id: session.id,
@@ -325,33 +325,41 @@ impl FetchHandler {
         };
         let mut topics: Vec<(TopicRef, FetchableTopicResponse)> = Vec::new();
         let mut leaders = BTreeSet::new();
-        for mut found in read.partitions {
+        for mut partition in read.partitions {
             if fetch.to.version < CURRENT_LEADER_VERSION {
-                found.data.current_leader = LeaderIdAndEpoch::default();
+                partition.data.current_leader = LeaderIdAndEpoch::default();
             }
-            let failed = found.data.error_code != 0;
-            let tells = found.returns_records() || found.has_update || found.requires_action();
+            let failed = partition.data.error_code != 0;
+            let has_changes =
+                partition.returns_records() || partition.has_update || partition.requires_action();
             // Keep the partition dirty, so that the next fetch returns the records that did not
             // fit.
-            if found.has_records() || failed {
-                session.keep_dirty(&found.key);
+            if partition.has_records() || failed {
+                session.keep_dirty(&partition.key);
             }
-            if !fetch.full && !tells {
+            if !fetch.full && !has_changes {
                 continue;
             }
-            session.note_sent(&found.key, found.last_sent, found.returns_records());
-            count_fetched(&self.shared, fetch.replica.is_some(), &found);
-            if found.data.current_leader.leader_id >= 0 {
-                leaders.insert(found.data.current_leader.leader_id);
+            session.note_sent(
+                &partition.key,
+                partition.last_sent,
+                partition.returns_records(),
+            );
+            update_fetch_metrics(&self.shared, fetch.replica.is_some(), &partition);
+            if partition.data.current_leader.leader_id >= 0 {
+                leaders.insert(partition.data.current_leader.leader_id);
             }
             if topics
                 .last()
-                .is_none_or(|(topic, _)| *topic != found.key.topic)
+                .is_none_or(|(topic, _)| *topic != partition.key.topic)
             {
-                topics.push((found.key.topic.clone(), topic_response(&found.key.topic)));
+                topics.push((
+                    partition.key.topic.clone(),
+                    topic_response(&partition.key.topic),
+                ));
             }
             if let Some((_, topic)) = topics.last_mut() {
-                topic.partitions.push(found.data);
+                topic.partitions.push(partition.data);
             }
         }
         response.responses = topics.into_iter().map(|(_, topic)| topic).collect();
@@ -405,18 +413,17 @@ impl FetchHandler {
 /// sent with them and needs no extra round trip.
 fn schedule_watermark_update(shared: &Shared, cx: &mut Context<'_>, session: &Arc<FetchSession>) {
     if session.begin_update() {
-        let due = TimerEvent::WatermarkUpdate(Arc::downgrade(session));
+        let event = TimerEvent::WatermarkUpdate(Arc::downgrade(session));
         shared
             .deadlines
-            .schedule(cx.now.instant + WATERMARK_UPDATE_DELAY, due, cx.out);
+            .schedule(cx.now.instant + WATERMARK_UPDATE_DELAY, event, cx.out);
     }
 }
 
 /// Updates the metrics for one partition of a fetch response.
-// RENAME count_fetched update_fetch_metrics
-fn count_fetched(shared: &Shared, by_follower: bool, found: &PartitionRead) {
-    let bytes = found.data.records.as_ref().map_or(0, Records::len);
-    let failed = found.data.error_code != ErrorCode::None.code();
+fn update_fetch_metrics(shared: &Shared, by_follower: bool, partition: &PartitionRead) {
+    let bytes = partition.data.records.as_ref().map_or(0, Records::len);
+    let failed = partition.data.error_code != ErrorCode::None.code();
     let counters = &shared.counters;
     if by_follower {
         counters.replication_bytes_out.add(bytes);
@@ -427,7 +434,7 @@ fn count_fetched(shared: &Shared, by_follower: bool, found: &PartitionRead) {
     if failed {
         counters.failed_fetch_requests.increment();
     }
-    if let Some(topic) = &found.counters {
+    if let Some(topic) = &partition.counters {
         topic.count_fetch(by_follower, bytes, failed);
     }
 }
@@ -437,12 +444,3 @@ fn first_session_id(entropy: &dyn Entropy) -> i32 {
     entropy.fill(&mut id);
     i32::from_be_bytes(id) & i32::MAX
 }
-// RENAME all look read
-// RENAME all found partition
-// RENAME all says has_rack
-// RENAME all named session_request
-// RENAME all used context
-// RENAME all due event
-// RENAME all again returned
-// RENAME all refusal throttled
-// RENAME all tells has_changes

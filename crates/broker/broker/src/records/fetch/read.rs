@@ -69,27 +69,28 @@ impl FetchHandler {
             session,
             fetch,
         };
-        let mut look = SessionRead::default();
+        let mut session_read = SessionRead::default();
         let mut files = open_files::FileBudget::new(&self.shared, &self.replicas);
-        for (key, asked) in session.take_dirty(fetch.full) {
-            let left = fetch.max_bytes.saturating_sub(look.bytes);
+        for (key, requested) in session.take_dirty(fetch.full) {
+            let remaining = fetch.max_bytes.saturating_sub(session_read.bytes);
             let limit = ReadLimit {
-                max_bytes: left.min(files.bytes_max()),
-                at_least_one: look.bytes == 0,
+                max_bytes: remaining.min(files.bytes_max()),
+                at_least_one: session_read.bytes == 0,
             };
-            let mut found = self.read_partition(cx, &pass, key, &asked, limit);
-            if let Some(records) = &mut found.data.records {
+            let mut partition_read = self.read_partition(cx, &pass, key, &requested, limit);
+            if let Some(records) = &mut partition_read.data.records {
                 files.charge(records);
-                look.bytes += records.len();
+                session_read.bytes += records.len();
             }
-            look.urgent |= found.requires_action();
+            session_read.urgent |= partition_read.requires_action();
             // The size limit was reached, so waiting cannot add records from this partition.
-            look.urgent |= found.has_more;
-            look.has_update |=
-                fetch.replica.is_some() && found.has_update && asked.last_sent.is_some();
-            look.partitions.push(found);
+            session_read.urgent |= partition_read.has_more;
+            session_read.has_update |= fetch.replica.is_some()
+                && partition_read.has_update
+                && requested.last_sent.is_some();
+            session_read.partitions.push(partition_read);
         }
-        look
+        session_read
     }
 
     fn read_partition(
@@ -116,7 +117,7 @@ impl FetchHandler {
         if watch.is_some() {
             session.watch(&key, hosted.serial);
         }
-        let held_back = throttle::is_replication_throttled(
+        let is_throttled = throttle::is_replication_throttled(
             &self.replicas,
             image,
             topic,
@@ -124,19 +125,25 @@ impl FetchHandler {
             fetch,
             cx.now.instant,
         );
-        let limit = if held_back { ReadLimit::NOTHING } else { limit };
+        let limit = if is_throttled {
+            ReadLimit::NOTHING
+        } else {
+            limit
+        };
         let request = read_request(fetch, requested, limit);
-        let near = fetch.rack.as_deref().map(|rack| ClientLocation {
+        let selector = fetch.rack.as_deref().map(|rack| ClientLocation {
             image,
             rack,
             listener: &fetch.listener,
         });
-        let near = near.as_ref().map(|near| near as &dyn ReplicaSelector);
+        let selector = selector
+            .as_ref()
+            .map(|selector| selector as &dyn ReplicaSelector);
         let counters = Some(Arc::clone(hosted.counters()));
-        let found = match hosted.read(
+        let partition_read = match hosted.read(
             cx.now,
             &request,
-            near,
+            selector,
             watch,
             &ImageView(image),
             &mut cx.effects,
@@ -149,17 +156,24 @@ impl FetchHandler {
                 if matches!(failure, ReadFailure::Log(LogError::Corrupt { .. })) {
                     cx.effects.corrupt_replicas.push(hosted);
                 }
-                let mut found = PartitionRead::failed(key, error_map::read_failure(&failure));
-                found.data.aborted_transactions = None;
-                with_leader(&self.shared, topic.id, found)
+                let mut partition_read =
+                    PartitionRead::failed(key, error_map::read_error(&failure));
+                partition_read.data.aborted_transactions = None;
+                add_leader_hint(&self.shared, topic.id, partition_read)
             }
         };
-        throttle::record_replicated_bytes(&self.replicas, topic, &found, fetch, cx.now.instant);
+        throttle::record_replicated_bytes(
+            &self.replicas,
+            topic,
+            &partition_read,
+            fetch,
+            cx.now.instant,
+        );
         PartitionRead {
             counters,
-            is_throttled: held_back,
-            has_more: found.has_more && !held_back,
-            ..found
+            is_throttled,
+            has_more: partition_read.has_more && !is_throttled,
+            ..partition_read
         }
     }
 
@@ -170,7 +184,7 @@ impl FetchHandler {
         } else {
             ErrorCode::UnknownTopicOrPartition
         };
-        with_leader(&self.shared, topic.id, PartitionRead::failed(key, error))
+        add_leader_hint(&self.shared, topic.id, PartitionRead::failed(key, error))
     }
 }
 
@@ -180,15 +194,15 @@ fn find_topic<'a>(
     shared: &'a Shared,
     image: &'a Image,
     fetch: &'a ParkedFetch,
-    named: &TopicRef,
+    topic_ref: &TopicRef,
 ) -> Result<&'a Arc<Topic>, ErrorCode> {
-    let mut access = Access::of(&shared.config, &fetch.requester, image);
+    let mut access = Access::from_config(&shared.config, &fetch.requester, image);
     if fetch.replica.is_some() {
         let checked = access.check(Operation::ClusterAction, Resource::CLUSTER);
         checked.map_err(|_| ErrorCode::TopicAuthorizationFailed)?;
-        access = Access::of(&shared.config, &Requester::Trusted, image);
+        access = Access::from_config(&shared.config, &Requester::Trusted, image);
     }
-    match named {
+    match topic_ref {
         TopicRef::Id(id) => access.topics().by_id(*id, Operation::Read),
         TopicRef::Name(name) => access.topics().by_name(name.as_str(), Operation::Read),
     }
@@ -196,28 +210,25 @@ fn find_topic<'a>(
 
 /// Adds the current leader to a NOT_LEADER_OR_FOLLOWER or FENCED_LEADER_EPOCH error (KIP-951).
 /// Reloads the image, because the one from the start of the read may still name this broker.
-// RENAME with_leader add_leader_hint
-fn with_leader(shared: &Shared, topic: types::TopicId, mut found: PartitionRead) -> PartitionRead {
-    let moved = [
+fn add_leader_hint(
+    shared: &Shared,
+    topic: types::TopicId,
+    mut partition_read: PartitionRead,
+) -> PartitionRead {
+    let redirect_errors = [
         ErrorCode::NotLeaderOrFollower.code(),
         ErrorCode::FencedLeaderEpoch.code(),
     ];
-    if moved.contains(&found.data.error_code)
-        && let Some(registered) = shared.image.load().partition(topic, found.key.partition)
+    if redirect_errors.contains(&partition_read.data.error_code)
+        && let Some(registered) = shared
+            .image
+            .load()
+            .partition(topic, partition_read.key.partition)
     {
-        found.data.current_leader = LeaderIdAndEpoch {
+        partition_read.data.current_leader = LeaderIdAndEpoch {
             leader_id: registered.leader.0,
             leader_epoch: registered.leader_epoch.0,
         };
     }
-    found
+    partition_read
 }
-// RENAME all look session_read
-// RENAME all found partition_read
-// RENAME all asked requested
-// RENAME all left remaining
-// RENAME all held_back is_throttled
-// RENAME all near selector
-// RENAME all named topic_ref
-// RENAME all known exists
-// RENAME all moved redirect_errors

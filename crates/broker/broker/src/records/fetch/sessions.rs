@@ -37,8 +37,8 @@ impl SessionError {
 }
 
 impl From<SessionMismatch> for SessionError {
-    fn from(why: SessionMismatch) -> Self {
-        match why {
+    fn from(mismatch: SessionMismatch) -> Self {
+        match mismatch {
             SessionMismatch::Epoch => Self::InvalidEpoch,
             SessionMismatch::TopicIdUsage => Self::TopicIdMismatch,
         }
@@ -96,13 +96,13 @@ impl FetchSessions {
     /// random, so that a session ID from before a restart is unlikely to match another client's new
     /// session.
     pub(crate) fn new(slots: usize, first_id: i32) -> Self {
-        let known = SessionCache {
+        let cache = SessionCache {
             next_id: first_id.max(0),
             ..SessionCache::default()
         };
         Self {
             slots,
-            cache: Mutex::new(known),
+            cache: Mutex::new(cache),
         }
     }
 
@@ -120,11 +120,11 @@ impl FetchSessions {
             uses_topic_ids,
             follower,
         } = request;
-        let mut known = locked(&self.cache);
+        let mut cache = locked(&self.cache);
         if epoch == FINAL || epoch == INITIAL {
-            let mut displaced: Vec<_> = known.remove(id).into_iter().collect();
+            let mut displaced: Vec<_> = cache.remove(id).into_iter().collect();
             let session = if epoch == INITIAL {
-                let (session, evicted) = known.open(now, self.slots, follower);
+                let (session, evicted) = cache.open(now, self.slots, follower);
                 displaced.extend(evicted);
                 session
             } else {
@@ -138,12 +138,12 @@ impl FetchSessions {
                 displaced,
             });
         }
-        let session = known.touch(now, id).ok_or(SessionError::NotFound)?;
-        let (sequence, overtaken) = session.begin_request(epoch, uses_topic_ids)?;
+        let session = cache.touch(now, id).ok_or(SessionError::NotFound)?;
+        let (sequence, superseded) = session.begin_request(epoch, uses_topic_ids)?;
         Ok(FetchContext {
             sequence,
             full: false,
-            displaced: overtaken.then(|| session.clone()).into_iter().collect(),
+            displaced: superseded.then(|| session.clone()).into_iter().collect(),
             session,
         })
     }
@@ -176,8 +176,8 @@ impl FetchSessions {
 
     /// Removes and returns the follower sessions that were opened on `connection`.
     pub(crate) fn remove_by_connection(&self, connection: ConnectionId) -> Vec<Arc<FetchSession>> {
-        let mut known = locked(&self.cache);
-        let ended = known
+        let mut cache = locked(&self.cache);
+        let ended = cache
             .sessions
             .extract_if(.., |_, (_, session)| session.follower == Some(connection));
         ended.map(|(_, (_, session))| session).collect()
@@ -195,18 +195,18 @@ impl FetchSessions {
 
 impl SessionCache {
     fn remove(&mut self, id: i32) -> Option<Arc<FetchSession>> {
-        let (used, session) = self.sessions.remove(&id)?;
-        self.lru.remove(&(used, id));
+        let (last_used, session) = self.sessions.remove(&id)?;
+        self.lru.remove(&(last_used, id));
         Some(session)
     }
 
     /// Looks up a session and updates its time of last use.
     fn touch(&mut self, now: Instant, id: i32) -> Option<Arc<FetchSession>> {
-        let (used, session) = self.sessions.get_mut(&id)?;
-        if self.lru.remove(&(*used, id)) {
+        let (last_used, session) = self.sessions.get_mut(&id)?;
+        if self.lru.remove(&(*last_used, id)) {
             self.lru.insert((now, id));
         }
-        *used = now;
+        *last_used = now;
         Some(session.clone())
     }
 
@@ -221,11 +221,11 @@ impl SessionCache {
         let mut evicted = None;
         if follower.is_none() && self.lru.len() >= slots {
             let oldest = self.lru.first().copied();
-            let unused = oldest.filter(|(used, _)| now.since(*used) > EVICTION_IDLE_TIME);
-            let Some((_, unused)) = unused else {
+            let idle = oldest.filter(|(last_used, _)| now.since(*last_used) > EVICTION_IDLE_TIME);
+            let Some((_, idle)) = idle else {
                 return (FetchSession::new(0, None), None);
             };
-            evicted = self.remove(unused);
+            evicted = self.remove(idle);
             self.evictions += 1;
         }
         loop {
@@ -328,8 +328,8 @@ mod tests {
             sessions.begin(NOW, request)
         };
         assert_eq!(begin(2, true).unwrap_err(), SessionError::InvalidEpoch);
-        let refused = begin(1, true).unwrap_err();
-        assert_eq!(refused, SessionError::TopicIdMismatch);
+        let error = begin(1, true).unwrap_err();
+        assert_eq!(error, SessionError::TopicIdMismatch);
         assert!(begin(1, false).is_ok(), "the epoch must not advance");
     }
 
@@ -388,8 +388,11 @@ mod tests {
         session.forget(&key(0));
         assert_eq!(session.watched(), [key(0)]);
         session.put(key(0), session_partition());
-        let (_, again) = session.take_dirty(false).remove(0);
-        assert_eq!(again.watched, 7, "the partition must not be watched twice");
+        let (_, partition) = session.take_dirty(false).remove(0);
+        assert_eq!(
+            partition.watched, 7,
+            "the partition must not be watched twice"
+        );
     }
 
     fn fetch(sequence: u64) -> ParkedFetch {
@@ -424,12 +427,12 @@ mod tests {
         let sessions = FetchSessions::new(1, 0);
         let first = sessions.begin(NOW, consumer(0, 0)).unwrap().session;
         assert!(first.park(fetch(0)).is_ok());
-        let overtaken = sessions
+        let superseded = sessions
             .begin(NOW, consumer(first.id, 1))
             .unwrap()
             .displaced;
         assert!(
-            overtaken[0].take_parked().is_some(),
+            superseded[0].take_parked().is_some(),
             "overtaken by the next request"
         );
         assert!(first.park(fetch(1)).is_ok());
@@ -508,10 +511,3 @@ mod tests {
         assert!(sessions.begin(NOW, consumer(consumers, 1)).is_ok());
     }
 }
-// RENAME all why mismatch
-// RENAME all known cache
-// RENAME all used last_used
-// RENAME all overtaken superseded
-// RENAME all refused error
-// RENAME all again partition
-// RENAME all unused idle

@@ -46,8 +46,8 @@ impl FetchHandler {
         if time.is_zero() {
             return None;
         }
-        for found in &read.partitions {
-            session.keep_dirty(&found.key);
+        for partition_read in &read.partitions {
+            session.keep_dirty(&partition_read.key);
         }
         if fetch.full {
             self.sessions.end(session);
@@ -83,14 +83,13 @@ pub(super) fn is_replication_throttled(
 pub(super) fn record_replicated_bytes(
     replicas: &Replicas,
     topic: &Topic,
-    found: &PartitionRead,
+    partition_read: &PartitionRead,
     fetch: &ParkedFetch,
     now: Instant,
 ) {
     if fetch.replica.is_some() {
-        let bytes = found.data.records.as_ref().map_or(0, Records::len);
+        let bytes = partition_read.data.records.as_ref().map_or(0, Records::len);
         let throttle = &replicas.throttles.leaders;
-        throttle.record(topic.id, found.key.partition, bytes, now);
+        throttle.record(topic.id, partition_read.key.partition, bytes, now);
     }
 }
-// RENAME all found partition_read

@@ -20,8 +20,10 @@ pub(super) const TOPIC_ID_VERSION: i16 = 13;
 const HIGH_WATERMARK_VERSION: i16 = 18;
 
 /// Returns the follower's broker ID and epoch, or `None` for a consumer.
-// RENAME replica follower_identity
-pub(super) fn replica(version: i16, body: &FetchRequest) -> Option<(BrokerId, BrokerEpoch)> {
+pub(super) fn follower_identity(
+    version: i16,
+    body: &FetchRequest,
+) -> Option<(BrokerId, BrokerEpoch)> {
     let (id, epoch) = if version >= 15 {
         (
             body.replica_state.replica_id,
@@ -63,11 +65,11 @@ pub(super) fn read_request(
     requested: &SessionPartition,
     limit: ReadLimit,
 ) -> ReadRequest {
-    let left = usize::try_from(limit.max_bytes).unwrap_or(usize::MAX);
+    let remaining = usize::try_from(limit.max_bytes).unwrap_or(usize::MAX);
     ReadRequest {
         reader: reader(fetch, requested),
         offset: requested.fetch_offset,
-        max_bytes: requested.max_bytes.min(left),
+        max_bytes: requested.max_bytes.min(remaining),
         at_least_one: limit.at_least_one,
         current_leader_epoch: requested.current_leader_epoch,
         last_fetched_epoch: requested.last_fetched_epoch,
@@ -102,49 +104,48 @@ pub(super) fn update_session(session: &FetchSession, version: i16, body: &FetchR
     // Removals come first, unlike in Kafka: followers from earlier releases put a re-added
     // partition in both lists.
     for topic in &body.forgotten_topics_data {
-        let named = topic_ref(&topic.topic, topic.topic_id);
+        let session_topic = topic_ref(&topic.topic, topic.topic_id);
         for &partition in &topic.partitions {
             session.forget(&SessionKey {
-                topic: named.clone(),
+                topic: session_topic.clone(),
                 partition: PartitionIndex(partition),
             });
         }
     }
     for topic in &body.topics {
-        let named = topic_ref(&topic.topic, topic.topic_id);
+        let session_topic = topic_ref(&topic.topic, topic.topic_id);
         for partition in &topic.partitions {
             let key = SessionKey {
-                topic: named.clone(),
+                topic: session_topic.clone(),
                 partition: PartitionIndex(partition.partition),
             };
-            let epoch = |since: i16, value: i32| {
-                if version >= since {
+            let epoch = |min_version: i16, value: i32| {
+                if version >= min_version {
                     LeaderEpoch(value.max(-1))
                 } else {
                     LeaderEpoch::NONE
                 }
             };
-            let asked = SessionPartition {
+            let requested = SessionPartition {
                 fetch_offset: Offset(partition.fetch_offset),
                 max_bytes: usize::try_from(partition.partition_max_bytes).unwrap_or(0),
                 current_leader_epoch: epoch(9, partition.current_leader_epoch),
                 last_fetched_epoch: epoch(12, partition.last_fetched_epoch),
                 log_start: Offset(partition.log_start_offset),
-                last_sent: known_to_follower(version, partition),
+                last_sent: reported_offsets(version, partition),
                 watched: 0,
             };
-            session.put(key, asked);
+            session.put(key, requested);
         }
     }
 }
 
 /// Returns the high watermark and log start offset that a follower reports (KIP-1166), so that the
 /// leader can respond promptly if they are outdated.
-// RENAME known_to_follower reported_offsets
-fn known_to_follower(version: i16, partition: &FetchPartition) -> Option<(Offset, Offset)> {
+fn reported_offsets(version: i16, partition: &FetchPartition) -> Option<(Offset, Offset)> {
     const NOT_REPORTED: i64 = i64::MAX;
-    let says = version >= HIGH_WATERMARK_VERSION && partition.high_watermark != NOT_REPORTED;
-    says.then_some((
+    let is_reported = version >= HIGH_WATERMARK_VERSION && partition.high_watermark != NOT_REPORTED;
+    is_reported.then_some((
         Offset(partition.high_watermark),
         Offset(partition.log_start_offset),
     ))
@@ -163,15 +164,9 @@ pub(super) fn topic_response(topic: &TopicRef) -> FetchableTopicResponse {
     }
 }
 
-// RENAME session_failure session_error_response
-pub(super) fn session_failure(error: SessionError) -> FetchResponse {
+pub(super) fn session_error_response(error: SessionError) -> FetchResponse {
     FetchResponse {
         error_code: error.error_code().code(),
         ..FetchResponse::default()
     }
 }
-// RENAME all named session_topic
-// RENAME all asked requested
-// RENAME all says is_reported
-// RENAME all left remaining
-// RENAME all since min_version

@@ -32,7 +32,7 @@ use transactional::VerificationResults;
 use types::{PartitionIndex, TopicId, TopicName, TopicPartition};
 
 use self::wire::{
-    append_failed, error_response, failed, has_errors, has_log_start, mark_failed,
+    append_error_response, error_response, failed, has_errors, has_log_start, mark_failed,
     response_template, single_batch,
 };
 use crate::api::access::{Operation, Resource, Topics, topic_without_acl_check};
@@ -75,7 +75,7 @@ pub(crate) fn produce(
         -1 => Some(Acks::AllInSync),
         _ => None,
     };
-    let transaction = transactional::find(&body, request.version()).and_then(|found| {
+    let transaction = transactional::find_transaction(&body, request.version()).and_then(|found| {
         if let Some(transaction) = &found {
             let id = Resource::transactional_id(transaction.id());
             request.check(Operation::Write, id)?;
@@ -129,8 +129,6 @@ fn apply_quotas<'a>(
 }
 
 /// Appends the batches of a request, except those that failed transaction verification.
-// RENAME local next remaining
-// RENAME local found topic_key
 fn append_all(
     shared: &Shared,
     replicas: &Replicas,
@@ -153,29 +151,31 @@ fn append_all(
         pending: &pending,
         verified,
     };
-    for (topic_at, topic) in body.topic_data.iter().enumerate() {
-        let known = find_topic(request.topics(&image), request.version(), topic);
-        let mut is_named = false;
-        for (partition_at, data) in topic.partition_data.iter().enumerate() {
+    for (topic_index, topic) in body.topic_data.iter().enumerate() {
+        let resolved = find_topic(request.topics(&image), request.version(), topic);
+        let mut logs_registered = false;
+        for (partition_index, data) in topic.partition_data.iter().enumerate() {
             // One new log suggests that the remaining partitions need logs too. Register them in
             // one batch, once per topic, to avoid a directory flush for each.
             if cx.effects.has_new_log
-                && !std::mem::replace(&mut is_named, true)
-                && let Ok((topic_id, _)) = &known
+                && !std::mem::replace(&mut logs_registered, true)
+                && let Ok((topic_id, _)) = &resolved
             {
-                let next = topic.partition_data.iter().skip(partition_at);
-                let next = next.map(|data| (*topic_id, PartitionIndex(data.index)));
-                replicas.register_new_logs(next);
+                let remaining = topic.partition_data.iter().skip(partition_index);
+                let remaining = remaining.map(|data| (*topic_id, PartitionIndex(data.index)));
+                replicas.register_new_logs(remaining);
             }
             let slot = Slot {
-                topic: topic_at,
-                partition: partition_at,
+                topic: topic_index,
+                partition: partition_index,
             };
-            let result = match &known {
-                Ok(found) => produce_partition(shared, replicas, cx, &producing, found, data, slot),
+            let result = match &resolved {
+                Ok(topic_key) => {
+                    produce_partition(shared, replicas, cx, &producing, topic_key, data, slot)
+                }
                 Err(error) => PartitionResult::complete(failed(data.index, *error, None)),
             };
-            count_produced(shared, result.response.error_code);
+            update_produce_metrics(shared, result.response.error_code);
             pending.record_result(slot, result.response, result.is_waiting);
         }
     }
@@ -191,15 +191,18 @@ fn reject_invalid_acks(
 ) -> ProduceResponse {
     let image = shared.image.load();
     let mut response = error_response(body, ErrorCode::InvalidRequiredAcks);
-    for (topic, asked) in response.responses.iter_mut().zip(&body.topic_data) {
-        let known = find_topic(request.topics(&image), request.version(), asked);
-        for place in &mut topic.partition_responses {
-            let found = known.as_ref().map_err(|error| *error).and_then(|(id, _)| {
-                let partition = image.partition(*id, PartitionIndex(place.index));
-                partition.ok_or(ErrorCode::UnknownTopicOrPartition)
-            });
+    for (topic, requested) in response.responses.iter_mut().zip(&body.topic_data) {
+        let resolved = find_topic(request.topics(&image), request.version(), requested);
+        for entry in &mut topic.partition_responses {
+            let found = resolved
+                .as_ref()
+                .map_err(|error| *error)
+                .and_then(|(id, _)| {
+                    let partition = image.partition(*id, PartitionIndex(entry.index));
+                    partition.ok_or(ErrorCode::UnknownTopicOrPartition)
+                });
             if let Err(error) = found {
-                *place = failed(place.index, error, None);
+                *entry = failed(entry.index, error, None);
             }
         }
     }
@@ -218,21 +221,21 @@ fn produce_partition(
     let ProduceContext { request, image, .. } = *producing;
     let index = PartitionIndex(data.index);
     if is_forbidden_internal_topic(request, &topic.1) {
-        let why = format!("clients cannot write to the internal topic {}", topic.1);
+        let message = format!("clients cannot write to the internal topic {}", topic.1);
         let error = ErrorCode::InvalidTopicException;
-        return PartitionResult::complete(failed(data.index, error, Some(why)));
+        return PartitionResult::complete(failed(data.index, error, Some(message)));
     }
     let Some(hosted) = replicas.partitions.get(topic.0, index) else {
-        let (error, why) = match image.partition(topic.0, index) {
+        let (error, message) = match image.partition(topic.0, index) {
             // As in Kafka, an invalid batch is reported even by a broker that does not host the
             // partition.
             Some(_) => match single_batch(data, request.version()) {
                 Ok(_) => (replicas.not_hosted_error(topic.0, index), None),
-                Err((error, why)) => (error, Some(why)),
+                Err((error, message)) => (error, Some(message)),
             },
             None => (ErrorCode::UnknownTopicOrPartition, None),
         };
-        return PartitionResult::complete(failed(data.index, error, why));
+        return PartitionResult::complete(failed(data.index, error, message));
     };
     let produced = append_produced(shared, cx, producing, &hosted, data, slot);
     let failed = produced.response.error_code != ErrorCode::None.code();
@@ -255,16 +258,16 @@ fn append_produced(
         pending,
         verified,
     } = *producing;
-    let verification = match verified.of(slot) {
+    let verification = match verified.result_for(slot) {
         Ok(verification) => verification,
-        Err((error, why)) => {
-            return PartitionResult::complete(failed(data.index, error, Some(why)));
+        Err((error, message)) => {
+            return PartitionResult::complete(failed(data.index, error, Some(message)));
         }
     };
     let batch = match single_batch(data, request.version()) {
         Ok(batch) => batch,
-        Err((error, why)) => {
-            return PartitionResult::complete(failed(data.index, error, Some(why)));
+        Err((error, message)) => {
+            return PartitionResult::complete(failed(data.index, error, Some(message)));
         }
     };
     let waiter = || {
@@ -293,7 +296,7 @@ fn append_produced(
             if let AppendFailure::Log(error) = &failure {
                 cx.effects.note_disk_failure(hosted, error);
             }
-            let mut result = append_failed(&hosted.name, data.index, &failure);
+            let mut result = append_error_response(&hosted.name, data.index, &failure);
             if has_log_start(result.error_code) {
                 result.log_start_offset = hosted.lock().replica.offsets().log_start.0;
             }
@@ -303,8 +306,7 @@ fn append_produced(
 }
 
 /// Updates the metrics for one partition of a Produce request.
-// RENAME count_produced update_produce_metrics
-fn count_produced(shared: &Shared, error_code: i16) {
+fn update_produce_metrics(shared: &Shared, error_code: i16) {
     shared.counters.produce_requests.increment();
     if error_code != ErrorCode::None.code() {
         shared.counters.failed_produce_requests.increment();
@@ -326,11 +328,11 @@ fn appended_response(
     match appended.outcome {
         AckOutcome::Waiting => PartitionResult::waiting(response),
         outcome => {
-            let (error, why) = error_map::ack_outcome(name, outcome);
+            let (error, message) = error_map::ack_error(name, outcome);
             if error.is_none() {
                 PartitionResult::complete(response)
             } else {
-                PartitionResult::complete(failed(index, error, why))
+                PartitionResult::complete(failed(index, error, message))
             }
         }
     }
@@ -344,24 +346,24 @@ fn respond_or_park(
     body: &ProduceRequest,
     pending: &Arc<PendingProduce>,
 ) -> Reply {
-    let answer = pending.finish_handling();
+    let completed = pending.finish_handling();
     if acks == Acks::None {
         // With acks=0 there is no response to carry an error. Like Kafka, close the connection so
         // that the client refreshes its metadata.
-        let failed = answer.as_ref().is_some_and(has_errors);
+        let failed = completed.as_ref().is_some_and(has_errors);
         return if failed {
             Reply::Close("a produce request with acks=0 failed".into())
         } else {
             request.to.without_response()
         };
     }
-    match answer {
-        Some(response) => request.reply(&with_leaders(shared, pending, response)),
+    match completed {
+        Some(response) => request.reply(&finalize_response(shared, pending, response)),
         None => {
             let timeout = Duration::from_millis(u64::try_from(body.timeout_ms).unwrap_or(0));
-            let due = TimerEvent::Produce(Arc::downgrade(pending));
+            let event = TimerEvent::Produce(Arc::downgrade(pending));
             let at = cx.now.instant + timeout;
-            shared.deadlines.schedule(at, due, cx.out);
+            shared.deadlines.schedule(at, event, cx.out);
             park(body, pending)
         }
     }
@@ -379,8 +381,7 @@ fn park(body: &ProduceRequest, pending: &PendingProduce) -> Reply {
 }
 
 /// Records the outcome for one partition, and sends the response if it was the last.
-// RENAME settle complete_partition
-pub(crate) fn settle(
+pub(crate) fn complete_partition(
     shared: &Shared,
     pending: &Arc<PendingProduce>,
     slot: Slot,
@@ -388,14 +389,14 @@ pub(crate) fn settle(
     outcome: AckOutcome,
     out: &mut Vec<Output>,
 ) {
-    let (error, why) = error_map::ack_outcome(&partition.name, outcome);
+    let (error, message) = error_map::ack_error(&partition.name, outcome);
     if !error.is_none() {
         shared.counters.failed_produce_requests.increment();
         partition.counters().failed_produce_requests.increment();
     }
-    let answer = pending.complete(slot, |result| mark_failed(result, error, why));
-    if let Some(response) = answer {
-        let response = with_leaders(shared, pending, response);
+    let completed = pending.complete(slot, |result| mark_failed(result, error, message));
+    if let Some(response) = completed {
+        let response = finalize_response(shared, pending, response);
         pending.to.send(&response, out);
     }
 }
@@ -405,22 +406,21 @@ pub(crate) fn expire(shared: &Shared, pending: &Weak<PendingProduce>, out: &mut 
     let Some(pending) = pending.upgrade() else {
         return;
     };
-    let answer = pending.expire(|result| {
-        let why = "the in-sync replicas did not replicate the record within the request's \
+    let completed = pending.expire(|result| {
+        let message = "the in-sync replicas did not replicate the record within the request's \
                    timeout; it may still be committed";
         shared.counters.failed_produce_requests.increment();
-        mark_failed(result, ErrorCode::RequestTimedOut, Some(why.to_owned()));
+        mark_failed(result, ErrorCode::RequestTimedOut, Some(message.to_owned()));
     });
-    if let Some(response) = answer {
-        let response = with_leaders(shared, &pending, response);
+    if let Some(response) = completed {
+        let response = finalize_response(shared, &pending, response);
         pending.to.send(&response, out);
     }
 }
 
 /// Sets the throttle time, and adds the current leader and its address on the client's listener to
 /// NOT_LEADER_OR_FOLLOWER errors (KIP-951).
-// RENAME with_leaders finalize_response
-fn with_leaders(
+fn finalize_response(
     shared: &Shared,
     pending: &PendingProduce,
     mut response: ProduceResponse,
@@ -431,7 +431,7 @@ fn with_leaders(
         return response;
     }
     let image = shared.image.load();
-    let mut named = BTreeSet::new();
+    let mut leaders = BTreeSet::new();
     for topic in &mut response.responses {
         let id = if version >= 13 {
             Some(topic.topic_id)
@@ -450,10 +450,10 @@ fn with_leaders(
                 leader_id: registered.leader.0,
                 leader_epoch: registered.leader_epoch.0,
             };
-            named.insert(registered.leader);
+            leaders.insert(registered.leader);
         }
     }
-    for leader in named {
+    for leader in leaders {
         if let Some(ClientEndpoint { host, port, rack }) =
             client_endpoint(&image, leader, &pending.listener)
         {
@@ -487,13 +487,3 @@ fn find_topic(
     };
     Ok((topic.id, topic.name.clone()))
 }
-// RENAME all why message
-// RENAME all answer completed
-// RENAME all due event
-// RENAME all topic_at topic_index
-// RENAME all partition_at partition_index
-// RENAME all known resolved
-// RENAME all asked requested
-// RENAME all place entry
-// RENAME all is_named logs_registered
-// RENAME all named leaders

@@ -23,7 +23,7 @@ use crate::api::access::{Access, authorizer};
 use crate::api::error_map;
 use crate::api::request::Request;
 use crate::transactions::verification::{
-    ClientSupport, JobOutcome, RejectedPartitions, VerificationRequest, Verifications,
+    ClientTransactionProtocol, JobOutcome, RejectedPartitions, VerificationRequest, Verifications,
 };
 
 /// First version in which the partition leader adds partitions to the transaction.
@@ -37,7 +37,7 @@ pub(super) struct Transaction {
     id: Text,
     producer_id: ProducerId,
     producer_epoch: ProducerEpoch,
-    support: ClientSupport,
+    support: ClientTransactionProtocol,
 }
 
 /// The verification result for each partition of a request.
@@ -51,17 +51,18 @@ impl Transaction {
 }
 
 impl VerificationResults {
-    // RENAME of result_for
-    pub(super) fn of(&self, slot: Slot) -> Result<Verification, (ErrorCode, String)> {
-        let said = self.0.get(&slot).cloned();
-        said.unwrap_or(Ok(Verification::NotRequested))
+    pub(super) fn result_for(&self, slot: Slot) -> Result<Verification, (ErrorCode, String)> {
+        let result = self.0.get(&slot).cloned();
+        result.unwrap_or(Ok(Verification::NotRequested))
     }
 }
 
 /// Returns the request's transaction, or `None` if no batch is transactional. As in Kafka, an error
 /// in one batch fails the whole request.
-// RENAME find find_transaction
-pub(super) fn find(body: &ProduceRequest, version: i16) -> Result<Option<Transaction>, ErrorCode> {
+pub(super) fn find_transaction(
+    body: &ProduceRequest,
+    version: i16,
+) -> Result<Option<Transaction>, ErrorCode> {
     let partitions = body.topic_data.iter().flat_map(|it| &it.partition_data);
     let mut headers = partitions.filter_map(transactional_header).peekable();
     if headers.peek().is_none() {
@@ -85,9 +86,9 @@ pub(super) fn find(body: &ProduceRequest, version: i16) -> Result<Option<Transac
         producer_id: first.producer_id,
         producer_epoch: first.producer_epoch,
         support: match version {
-            LEADER_ADDS_VERSION.. => ClientSupport::LeaderAdds,
-            KNOWS_ABORTABLE_VERSION => ClientSupport::KnowsAbortable,
-            _ => ClientSupport::AddsPartitions,
+            LEADER_ADDS_VERSION.. => ClientTransactionProtocol::LeaderAdds,
+            KNOWS_ABORTABLE_VERSION => ClientTransactionProtocol::KnowsAbortable,
+            _ => ClientTransactionProtocol::AddsPartitions,
         },
     }))
 }
@@ -120,7 +121,7 @@ pub(super) fn produce(
     transaction: Transaction,
 ) -> Reply {
     let id = transaction.id.clone();
-    let held = UnverifiedProduce {
+    let pending = UnverifiedProduce {
         from: request.from.clone(),
         requester: request.requester.clone(),
         to: request.to,
@@ -130,30 +131,40 @@ pub(super) fn produce(
         transaction,
     };
     verifications.run_or_queue(cx, &id, request.to.id, move |verifications, cx| {
-        held.verify(verifications, cx)
+        pending.verify(verifications, cx)
     })
 }
 
 impl UnverifiedProduce {
     fn verify(self, verifications: &Verifications, cx: &mut Context<'_>) -> JobOutcome {
         let mut verified = VerificationResults::default();
-        let mut asked = BTreeMap::new();
-        self.begin_verification(verifications, cx, &mut verified, &mut asked);
-        if asked.is_empty() {
+        let mut to_verify = BTreeMap::new();
+        self.begin_verification(verifications, cx, &mut verified, &mut to_verify);
+        if to_verify.is_empty() {
             return JobOutcome::Done(self.append(verifications, cx, &verified));
         }
-        let question = VerificationRequest {
+        let verification = VerificationRequest {
             transactional_id: self.transaction.id.clone(),
             producer_id: self.transaction.producer_id,
             producer_epoch: self.transaction.producer_epoch,
-            partitions: asked.values().cloned().collect(),
+            partitions: to_verify.values().cloned().collect(),
             support: self.transaction.support,
         };
         let request = self.to.id;
-        verifications.verify(cx, question, request, move |verifications, cx, refused| {
-            record_rejections(&mut verified, &asked, &refused, self.transaction.support);
-            self.append(verifications, cx, &verified)
-        })
+        verifications.verify(
+            cx,
+            verification,
+            request,
+            move |verifications, cx, rejected| {
+                record_rejections(
+                    &mut verified,
+                    &to_verify,
+                    &rejected,
+                    self.transaction.support,
+                );
+                self.append(verifications, cx, &verified)
+            },
+        )
     }
 
     /// Fills in the results that are known locally, and collects the partitions that the
@@ -166,14 +177,15 @@ impl UnverifiedProduce {
         to_verify: &mut BTreeMap<Slot, (TopicName, PartitionIndex)>,
     ) {
         let image = verifications.shared.image.load();
-        let topics = Access::of(&verifications.shared.config, &self.requester, &image).topics();
-        let has_epoch_for_each = self.transaction.support == ClientSupport::LeaderAdds;
-        let is_off = !has_epoch_for_each && !verifications.is_enabled(&image);
-        for (topic_at, topic) in self.body.topic_data.iter().enumerate() {
+        let topics =
+            Access::from_config(&verifications.shared.config, &self.requester, &image).topics();
+        let has_epoch_per_txn = self.transaction.support == ClientTransactionProtocol::LeaderAdds;
+        let is_disabled = !has_epoch_per_txn && !verifications.is_enabled(&image);
+        for (topic_index, topic) in self.body.topic_data.iter().enumerate() {
             let Ok((topic_id, name)) = find_topic(topics, self.to.version, topic) else {
                 continue;
             };
-            for (partition_at, data) in topic.partition_data.iter().enumerate() {
+            for (partition_index, data) in topic.partition_data.iter().enumerate() {
                 let index = PartitionIndex(data.index);
                 let header = transactional_header(data);
                 let Some(header) = header.filter(BatchHeader::has_producer) else {
@@ -182,12 +194,12 @@ impl UnverifiedProduce {
                 let Some(hosted) = verifications.replicas.partitions.get(topic_id, index) else {
                     continue;
                 };
-                let place = Slot {
-                    topic: topic_at,
-                    partition: partition_at,
+                let slot = Slot {
+                    topic: topic_index,
+                    partition: partition_index,
                 };
-                if is_off {
-                    verified.0.insert(place, Ok(Verification::Off));
+                if is_disabled {
+                    verified.0.insert(slot, Ok(Verification::Off));
                     continue;
                 }
                 let batch = FirstBatch {
@@ -195,15 +207,15 @@ impl UnverifiedProduce {
                     producer_epoch: header.producer_epoch,
                     base_sequence: header.base_sequence,
                 };
-                match hosted.begin_verification(cx.now, &batch, has_epoch_for_each) {
+                match hosted.begin_verification(cx.now, &batch, has_epoch_per_txn) {
                     Ok(None) => {}
                     Ok(Some(guard)) => {
-                        verified.0.insert(place, Ok(Verification::Verified(guard)));
-                        to_verify.insert(place, (name.clone(), index));
+                        verified.0.insert(slot, Ok(Verification::Verified(guard)));
+                        to_verify.insert(slot, (name.clone(), index));
                     }
                     Err(failure) => {
-                        let why = error_map::append_failure(&hosted.name, &failure);
-                        verified.0.insert(place, Err(why));
+                        let error = error_map::append_error(&hosted.name, &failure);
+                        verified.0.insert(slot, Err(error));
                     }
                 }
             }
@@ -243,22 +255,22 @@ fn record_rejections(
     verified: &mut VerificationResults,
     requested: &BTreeMap<Slot, (TopicName, PartitionIndex)>,
     rejected: &RejectedPartitions,
-    support: ClientSupport,
+    support: ClientTransactionProtocol,
 ) {
-    for (place, partition) in requested {
+    for (slot, partition) in requested {
         if let Some(error) = rejected.get(partition) {
             verified
                 .0
-                .insert(*place, Err(to_produce_error(*error, support)));
+                .insert(*slot, Err(to_produce_error(*error, support)));
         }
     }
 }
 
 /// Maps a verification error to an error for the producer. Transient coordinator errors become
 /// NOT_ENOUGH_REPLICAS, which makes the producer retry without looking for a new leader.
-fn to_produce_error(error: ErrorCode, support: ClientSupport) -> (ErrorCode, String) {
-    let may_pass = match error {
-        ErrorCode::ConcurrentTransactions => support != ClientSupport::LeaderAdds,
+fn to_produce_error(error: ErrorCode, support: ClientTransactionProtocol) -> (ErrorCode, String) {
+    let is_transient = match error {
+        ErrorCode::ConcurrentTransactions => support != ClientTransactionProtocol::LeaderAdds,
         ErrorCode::NetworkException
         | ErrorCode::CoordinatorLoadInProgress
         | ErrorCode::CoordinatorNotAvailable
@@ -267,7 +279,7 @@ fn to_produce_error(error: ErrorCode, support: ClientSupport) -> (ErrorCode, Str
     };
     let name = error.name();
     match error {
-        _ if may_pass => (
+        _ if is_transient => (
             ErrorCode::NotEnoughReplicas,
             format!(
                 "the transaction coordinator could not verify that the partition is in the \
@@ -284,15 +296,3 @@ fn to_produce_error(error: ErrorCode, support: ClientSupport) -> (ErrorCode, Str
         ),
     }
 }
-// RENAME all said result
-// RENAME all asked to_verify
-// RENAME all question verification
-// RENAME all refused rejected
-// RENAME all place slot
-// RENAME all why error
-// RENAME all has_epoch_for_each has_epoch_per_txn
-// RENAME all is_off is_disabled
-// RENAME all topic_at topic_index
-// RENAME all partition_at partition_index
-// RENAME all may_pass is_transient
-// RENAME all held pending

@@ -32,7 +32,7 @@ pub(super) fn single_batch(
     data: &PartitionProduceData,
     version: i16,
 ) -> Result<Batch, (ErrorCode, String)> {
-    let invalid = |why: &str| (ErrorCode::InvalidRecord, why.to_owned());
+    let invalid = |message: &str| (ErrorCode::InvalidRecord, message.to_owned());
     let Some(bytes) = record_bytes(data).filter(|bytes| !bytes.is_empty()) else {
         return Err(invalid(
             "a produce request must contain exactly one record batch for each partition, this has \
@@ -42,18 +42,18 @@ pub(super) fn single_batch(
     // As in Kafka, a trailing partial batch is ignored.
     let mut batches = Batch::split_lenient(bytes.clone());
     let to_code =
-        |error: records::BatchError| (error_map::batch_kind(error.kind()), error.to_string());
+        |error: records::BatchError| (error_map::batch_error(error.kind()), error.to_string());
     let first = batches
         .next()
         .ok_or_else(|| invalid("the record batch is missing"))?
         .map_err(to_code)?;
     match batches.next() {
         None if version < ZSTD_VERSION && first.header().compression() == Ok(Compression::Zstd) => {
-            let why = format!(
+            let message = format!(
                 "zstd needs version {ZSTD_VERSION} or later of Produce, but the request has \
                  version {version}"
             );
-            Err((ErrorCode::UnsupportedCompressionType, why))
+            Err((ErrorCode::UnsupportedCompressionType, message))
         }
         None => Ok(first),
         Some(Err(error)) => Err(to_code(error)),
@@ -80,13 +80,13 @@ pub(super) fn response_template(body: &ProduceRequest) -> ProduceResponse {
 /// Builds a response that fails every partition with `error`.
 pub(super) fn error_response(body: &ProduceRequest, error: ErrorCode) -> ProduceResponse {
     let mut response = response_template(body);
-    for (topic, asked) in response.responses.iter_mut().zip(&body.topic_data) {
-        for (place, data) in topic
+    for (topic, requested) in response.responses.iter_mut().zip(&body.topic_data) {
+        for (entry, data) in topic
             .partition_responses
             .iter_mut()
-            .zip(&asked.partition_data)
+            .zip(&requested.partition_data)
         {
-            *place = failed(data.index, error, None);
+            *entry = failed(data.index, error, None);
         }
     }
     response
@@ -97,13 +97,13 @@ pub(super) fn has_errors(response: &ProduceResponse) -> bool {
         .responses
         .iter()
         .flat_map(|topic| &topic.partition_responses)
-        .any(|place| place.error_code != 0)
+        .any(|entry| entry.error_code != 0)
 }
 
 pub(super) fn failed(
     index: i32,
     error: ErrorCode,
-    why: Option<String>,
+    message: Option<String>,
 ) -> PartitionProduceResponse {
     PartitionProduceResponse {
         index,
@@ -111,7 +111,7 @@ pub(super) fn failed(
         base_offset: Offset::NONE.0,
         log_append_time_ms: -1,
         log_start_offset: -1,
-        error_message: why.map(Text::from),
+        error_message: message.map(Text::from),
         ..PartitionProduceResponse::default()
     }
 }
@@ -119,27 +119,26 @@ pub(super) fn failed(
 pub(super) fn mark_failed(
     result: &mut PartitionProduceResponse,
     error: ErrorCode,
-    why: Option<String>,
+    message: Option<String>,
 ) {
     if !error.is_none() {
-        *result = failed(result.index, error, why);
+        *result = failed(result.index, error, message);
     }
 }
 
-// RENAME append_failed append_error_response
-pub(super) fn append_failed(
+pub(super) fn append_error_response(
     name: &TopicPartition,
     index: i32,
     failure: &AppendFailure,
 ) -> PartitionProduceResponse {
-    let (mut error, why) = error_map::append_failure(name, failure);
+    let (mut error, message) = error_map::append_error(name, failure);
     if let AppendFailure::Batch(BatchError::LargerThanSegment { .. }) = failure {
         error = ErrorCode::RecordListTooLarge;
     }
-    let mut result = failed(index, error, Some(why));
+    let mut result = failed(index, error, Some(message));
     if let AppendFailure::Batch(batch) = failure {
-        let refused = batch.rejected_records().iter().enumerate();
-        let errors = refused.map(|(at, record)| BatchIndexAndErrorMessage {
+        let rejected = batch.rejected_records().iter().enumerate();
+        let errors = rejected.map(|(at, record)| BatchIndexAndErrorMessage {
             batch_index: record.index,
             // For a record without a message, clients use the partition's error message.
             batch_index_error_message: (at < ERROR_MESSAGES_MAX)
@@ -153,17 +152,14 @@ pub(super) fn append_failed(
 /// Returns whether a response with this error includes the log start offset. As in Kafka, errors
 /// that are unrelated to the log's contents omit it.
 pub(super) fn has_log_start(error_code: i16) -> bool {
-    // RENAME WITHOUT ERRORS_WITHOUT_LOG_START
-    const WITHOUT: [ErrorCode; 5] = [
+    const ERRORS_WITHOUT_LOG_START: [ErrorCode; 5] = [
         ErrorCode::CorruptMessage,
         ErrorCode::NotLeaderOrFollower,
         ErrorCode::MessageTooLarge,
         ErrorCode::RecordListTooLarge,
         ErrorCode::KafkaStorageError,
     ];
-    !WITHOUT.iter().any(|error| error.code() == error_code)
+    !ERRORS_WITHOUT_LOG_START
+        .iter()
+        .any(|error| error.code() == error_code)
 }
-// RENAME all why message
-// RENAME all asked requested
-// RENAME all place entry
-// RENAME all refused rejected

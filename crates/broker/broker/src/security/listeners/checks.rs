@@ -5,8 +5,10 @@ use settings::{BrokerConfig, SaslConfig, applies_to_listener};
 
 /// Checks that `key` applies to a listener that this node has or connects to.
 pub(crate) fn check_listener_name(config: &BrokerConfig, key: &str) -> Result<(), String> {
-    let own = config.listeners.iter().map(|it| &it.name);
-    let mut names: Vec<_> = own.chain(&config.controller_listener_names).collect();
+    let listener_names = config.listeners.iter().map(|it| &it.name);
+    let mut names: Vec<_> = listener_names
+        .chain(&config.controller_listener_names)
+        .collect();
     if names.iter().any(|name| applies_to_listener(key, name)) {
         return Ok(());
     }
@@ -44,4 +46,3 @@ pub(super) fn check_node_login(
     }
     Ok(())
 }
-// RENAME all own listener_names

@@ -21,11 +21,11 @@ const ALTER_CONFIGS_VERSION: i16 = 1;
 
 /// Merges a broker's dynamic security settings over the cluster-wide defaults. Only earlier
 /// releases allowed such defaults to be set.
-pub(crate) fn security_values(image: &Image, own: Option<&Config>) -> SecurityValues {
+pub(crate) fn security_values(image: &Image, broker_config: Option<&Config>) -> SecurityValues {
     let defaults = image.config(&ConfigResource::all_brokers());
     defaults
         .into_iter()
-        .chain(own)
+        .chain(broker_config)
         .flatten()
         .filter(|(key, _)| security_setting(key).is_some())
         .map(|(key, value)| (key.to_string(), value.to_string()))
@@ -55,8 +55,8 @@ impl ListenerSettingsUpdater {
     /// Applies the settings of the first image that contains this process's registration. Earlier
     /// images may be outdated.
     pub(crate) fn initialize(&self, cx: &mut Context<'_>, image: &Image) {
-        let own = image.config(&ConfigResource::broker(self.shared.id));
-        let stored = security_values(image, own);
+        let broker_config = image.config(&ConfigResource::broker(self.shared.id));
+        let stored = security_values(image, broker_config);
         if self.shared.config.zookeeper.is_some() {
             for (key, value) in &stored {
                 if is_security_password(key) && !password_encoder::is_encrypted(value) {
@@ -68,8 +68,8 @@ impl ListenerSettingsUpdater {
             }
         }
         self.security.apply(stored, &[]);
-        if let Some(own) = own {
-            self.reencrypt(cx, own);
+        if let Some(broker_config) = broker_config {
+            self.reencrypt(cx, broker_config);
         }
     }
 
@@ -78,8 +78,8 @@ impl ListenerSettingsUpdater {
         if delta.configs.is_empty() {
             return;
         }
-        let own = ConfigResource::broker(self.shared.id);
-        let changed: Vec<&str> = [&own, &ConfigResource::all_brokers()]
+        let broker_config = ConfigResource::broker(self.shared.id);
+        let changed: Vec<&str> = [&broker_config, &ConfigResource::all_brokers()]
             .into_iter()
             .filter_map(|resource| delta.configs.get(resource))
             .flatten()
@@ -87,20 +87,23 @@ impl ListenerSettingsUpdater {
             .filter(|key| security_setting(key).is_some())
             .collect();
         if !changed.is_empty() {
-            let stored = security_values(image, image.config(&own));
+            let stored = security_values(image, image.config(&broker_config));
             self.security.apply(stored, &changed);
         }
     }
 
     /// Re-encrypts the passwords that use `password.encoder.old.secret` with the current secret,
     /// and stores them.
-    fn reencrypt(&self, cx: &mut Context<'_>, own: &Config) {
+    fn reencrypt(&self, cx: &mut Context<'_>, broker_config: &Config) {
         let shared = &self.shared;
         let Some(encoder) = shared.config.password_encoder() else {
             return;
         };
         let mut configs = Vec::new();
-        for (key, value) in own.iter().filter(|(key, _)| is_security_password(key)) {
+        for (key, value) in broker_config
+            .iter()
+            .filter(|(key, _)| is_security_password(key))
+        {
             match password_encoder::reencode(&encoder, value, &*shared.entropy) {
                 Ok(None) => {}
                 Ok(Some(value)) => configs.push(AlterableConfig {
@@ -136,13 +139,12 @@ impl ListenerSettingsUpdater {
         let timeout = shared.config.request_timeout;
         let controller = shared.controllers.target(LANE_FORWARD, timeout);
         self.calls.send(cx, controller, envelope, |_, _, response| {
-            log_reencryption(outcome(response));
+            log_reencryption(check_response(response));
         });
     }
 }
 
-// RENAME outcome check_response
-fn outcome(response: Result<EnvelopeResponse, CallError>) -> Result<(), String> {
+fn check_response(response: Result<EnvelopeResponse, CallError>) -> Result<(), String> {
     let check = |code: i16, message: Option<Text>| match ErrorCode::from_code(code) {
         Some(ErrorCode::None) => Ok(()),
         error => Err(format!(
@@ -172,4 +174,3 @@ fn log_reencryption(outcome: Result<(), String>) {
         ),
     }
 }
-// RENAME all own broker_config

@@ -86,20 +86,20 @@ impl State {
     /// Warns once if a broker has been downgraded to a release without transactions while some are
     /// open.
     fn warn_about_downgraded_broker(&mut self, shared: &Shared, is_any_open: bool) {
-        let without = shared.image.load().transaction_version().err();
-        let without = without.filter(|_| is_any_open);
-        if let Some(without) = without
-            && self.warned_about != Some(without)
+        let old_broker = shared.image.load().transaction_version().err();
+        let old_broker = old_broker.filter(|_| is_any_open);
+        if let Some(old_broker) = old_broker
+            && self.warned_about != Some(old_broker)
         {
             tracing::warn!(
-                "transactions are open while broker {without} runs a release without them, and \
+                "transactions are open while broker {old_broker} runs a release without them, and \
                  cannot end in the partitions that it leads: consumers with \
                  isolation.level=read_committed wait there. Upgrade it, or end all transactions \
                  before you go back to that release: `highwater transaction list --open` shows \
                  them"
             );
         }
-        self.warned_about = without;
+        self.warned_about = old_broker;
     }
 }
 
@@ -177,22 +177,21 @@ impl HangingTransactions {
 
     /// Scans the open transactions, and starts a lookup for those that have been open for a long
     /// time.
-    // RENAME local known previous
     pub(crate) fn check_open_transactions(&self, cx: &mut Context<'_>) {
-        let due = TimerEvent::Task(Task::Transactions);
+        let event = TimerEvent::Task(Task::Transactions);
         let at = cx.now.instant + CHECK_INTERVAL;
-        self.shared.deadlines.schedule(at, due, cx.out);
+        self.shared.deadlines.schedule(at, event, cx.out);
         let (open, late_partitions) =
             local_open_transactions(&self.shared, &self.replicas, cx.now.wall);
         let mut state = locked(&self.state);
         state.late_partitions = late_partitions;
         state.warn_about_downgraded_broker(&self.shared, !open.is_empty());
-        let mut known = std::mem::take(&mut state.open);
-        let mut since = |place: &TransactionKey| known.remove(place).unwrap_or(cx.now.instant);
-        state.open = open.keys().map(|place| (*place, since(place))).collect();
-        state.suspected.retain(|place, _| open.contains_key(place));
-        let is_suspect = |place: &TransactionKey| {
-            let since = state.open.get(place).copied();
+        let mut previous = std::mem::take(&mut state.open);
+        let mut since = |key: &TransactionKey| previous.remove(key).unwrap_or(cx.now.instant);
+        state.open = open.keys().map(|key| (*key, since(key))).collect();
+        state.suspected.retain(|key, _| open.contains_key(key));
+        let is_suspect = |key: &TransactionKey| {
+            let since = state.open.get(key).copied();
             since.is_some_and(|since| cx.now.instant.since(since) >= LOOKUP_AGE_MIN)
         };
         let suspects: Vec<_> = open.into_iter().filter(|it| is_suspect(&it.0)).collect();
@@ -200,7 +199,7 @@ impl HangingTransactions {
             state.lookup = None;
             return;
         }
-        let Some(coordinators) = coordinators(&self.shared) else {
+        let Some(coordinators) = current_coordinators(&self.shared) else {
             return;
         };
         let waiting: BTreeSet<_> = coordinators.values().map(|(leader, _)| *leader).collect();
@@ -271,7 +270,7 @@ impl HangingTransactions {
         transactional_ids.push(Text::from(UNFILTERED));
         let request = DescribeTransactionsRequest { transactional_ids };
         query.send(self, cx, request, move |this, cx, response| {
-            if let Some(descriptions) = descriptions(&ids, &response) {
+            if let Some(descriptions) = extract_descriptions(&ids, &response) {
                 this.complete_query(cx, query, descriptions);
             }
         });
@@ -294,7 +293,7 @@ impl HangingTransactions {
 
     /// Evaluates a completed lookup and ends the transactions that it confirms as hanging.
     fn evaluate_lookup(&self, cx: &mut Context<'_>) {
-        let current = coordinators(&self.shared);
+        let current = current_coordinators(&self.shared);
         let image = self.shared.image.load();
         let mut state = locked(&self.state);
         let Some(lookup) = state.lookup.take_if(|lookup| lookup.waiting.is_empty()) else {
@@ -304,34 +303,33 @@ impl HangingTransactions {
             return;
         }
         let mut hanging = Vec::new();
-        for (place, transaction) in lookup.suspects {
-            let Some(topic) = image.topics().by_id(place.topic) else {
+        for (key, transaction) in lookup.suspects {
+            let Some(topic) = image.topics().by_id(key.topic) else {
                 continue;
             };
-            let partition = (topic.name.as_str(), place.partition);
+            let partition = (topic.name.as_str(), key.partition);
             let epoch = transaction.producer_epoch;
-            let verdict = lookup.evidence.verdict(partition, place.producer_id, epoch);
+            let verdict = lookup.evidence.verdict(partition, key.producer_id, epoch);
             let Verdict::Hanging { committed } = verdict else {
-                state.suspected.remove(&place);
+                state.suspected.remove(&key);
                 continue;
             };
-            let before = state.suspected.insert(place, lookup.coordinators.clone());
+            let before = state.suspected.insert(key, lookup.coordinators.clone());
             if before.as_ref() == Some(&lookup.coordinators) {
-                hanging.push((place, transaction, committed));
+                hanging.push((key, transaction, committed));
             }
         }
         drop((state, image));
-        for (place, transaction, committed) in hanging {
-            if let Some(hosted) = self.replicas.partitions.get(place.topic, place.partition) {
-                self.end(cx, &hosted, &transaction, committed);
+        for (key, transaction, committed) in hanging {
+            if let Some(hosted) = self.replicas.partitions.get(key.topic, key.partition) {
+                self.end_transaction(cx, &hosted, &transaction, committed);
             }
         }
     }
 
     /// Writes the marker that ends a hanging transaction, unless the transaction has changed since
     /// the lookup began.
-    // RENAME end end_transaction
-    fn end(
+    fn end_transaction(
         &self,
         cx: &mut Context<'_>,
         hosted: &Arc<HostedPartition>,
@@ -394,13 +392,13 @@ fn local_open_transactions(
         let oldest = transactions.iter().min_by_key(|it| it.first_offset);
         late += usize::from(oldest.is_some_and(|it| is_late(it.last_timestamp, now, timeout_ms)));
         for transaction in transactions {
-            let place = TransactionKey {
+            let key = TransactionKey {
                 topic: hosted.topic_id(),
                 partition: hosted.name.partition,
                 producer_id: transaction.producer_id,
                 first_offset: transaction.first_offset,
             };
-            open.insert(place, transaction);
+            open.insert(key, transaction);
         }
     }
     (open, late)
@@ -409,32 +407,31 @@ fn local_open_transactions(
 /// Returns whether a producer has been idle for so long that its coordinator should have aborted
 /// the transaction.
 fn is_late(last_written: Timestamp, now: Timestamp, timeout_ms: i64) -> bool {
-    let silent_ms = now.0.saturating_sub(last_written.0);
-    last_written.0 > 0 && silent_ms > timeout_ms + LATE_AFTER_TIMEOUT_MS
+    let idle_ms = now.0.saturating_sub(last_written.0);
+    last_written.0 > 0 && idle_ms > timeout_ms + LATE_AFTER_TIMEOUT_MS
 }
 
 /// Returns the current coordinators, or `None` if a partition has no leader. The map is empty if
 /// the topic does not exist.
-// RENAME local known partition
-// RENAME local is_led has_leader
-// RENAME coordinators current_coordinators
-fn coordinators(shared: &Shared) -> Option<Coordinators> {
+fn current_coordinators(shared: &Shared) -> Option<Coordinators> {
     let image = shared.image.load();
     let Some(topic) = Topics::new(&image).internal(TRANSACTION_STATE) else {
         return Some(Coordinators::new());
     };
     let partitions = topic.partitions.iter();
     partitions
-        .map(|(index, known)| {
-            let is_led = known.leader != BrokerId::NONE;
-            is_led.then_some((*index, (known.leader, known.leader_epoch)))
+        .map(|(index, partition)| {
+            let has_leader = partition.leader != BrokerId::NONE;
+            has_leader.then_some((*index, (partition.leader, partition.leader_epoch)))
         })
         .collect()
 }
 
 /// Returns a description of each ID, or `None` if one is missing or has an error.
-// RENAME descriptions extract_descriptions
-fn descriptions(ids: &[Text], response: &DescribeTransactionsResponse) -> Option<Vec<Description>> {
+fn extract_descriptions(
+    ids: &[Text],
+    response: &DescribeTransactionsResponse,
+) -> Option<Vec<Description>> {
     let states = response.transaction_states.iter();
     let states = states.filter(|state| state.error_code == 0);
     let by_id: BTreeMap<&str, _> = states.map(|it| (&*it.transactional_id, it)).collect();
@@ -449,7 +446,3 @@ fn descriptions(ids: &[Text], response: &DescribeTransactionsResponse) -> Option
     };
     ids.iter().map(describe).collect()
 }
-// RENAME all place key
-// RENAME all without old_broker
-// RENAME all due event
-// RENAME all silent_ms idle_ms

@@ -138,8 +138,8 @@ mod tests {
             (state("CompleteCommit", 6, &[]), ABORT),
         ] {
             for is_unfiltered in [false, true] {
-                let found = verdict(is_unfiltered, std::slice::from_ref(&state));
-                assert_eq!(found, expected, "{state:?}");
+                let actual = verdict(is_unfiltered, std::slice::from_ref(&state));
+                assert_eq!(actual, expected, "{state:?}");
             }
         }
     }
@@ -153,8 +153,8 @@ mod tests {
             ("CompleteCommit", 4, false),
             ("CompleteCommit", 5, false),
         ] {
-            let found = verdict(true, &[state(name, epoch, &[])]);
-            assert_eq!(found, Verdict::Hanging { committed }, "{name} {epoch}");
+            let actual = verdict(true, &[state(name, epoch, &[])]);
+            assert_eq!(actual, Verdict::Hanging { committed }, "{name} {epoch}");
         }
     }
 
@@ -164,4 +164,3 @@ mod tests {
         assert_eq!(verdict(true, &states), Verdict::Inconclusive);
     }
 }
-// RENAME all found actual

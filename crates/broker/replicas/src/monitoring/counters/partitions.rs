@@ -32,8 +32,8 @@ struct LeaderStats {
 
 impl ReplicaStats {
     fn is_unhealthy(&self) -> bool {
-        let led = self.leader_stats;
-        led.is_some_and(|it| it.is_under_replicated || it.is_under_min_in_sync)
+        let stats = self.leader_stats;
+        stats.is_some_and(|it| it.is_under_replicated || it.is_under_min_in_sync)
     }
 }
 
@@ -49,49 +49,49 @@ pub(super) struct PartitionMetrics {
 
 impl PartitionMetrics {
     pub(super) fn collect(partitions: &[Arc<HostedPartition>], image: &Image) -> Self {
-        let mut tally = Self::default();
+        let mut collected = Self::default();
         for hosted in partitions {
             // A hung disk must not block the scrape. The replica is counted as stalled instead.
             let Some(state) = hosted.lock_unless_stalled() else {
-                tally.stalled += 1;
+                collected.stalled += 1;
                 continue;
             };
             let size_bytes = state.log.size_bytes();
             let Role::Leader(leader) = state.replica.role() else {
                 if let Role::Follower(follower) = state.replica.role() {
-                    tally.lag_max = tally.lag_max.max(follower.lag());
+                    collected.lag_max = collected.lag_max.max(follower.lag());
                 }
                 drop(state);
-                tally.add(hosted, size_bytes, None);
+                collected.add(hosted, size_bytes, None);
                 continue;
             };
             let in_sync = leader.in_sync().committed().members().len();
-            let needed = leader.effective_min_in_sync(state.replica.settings().min_in_sync);
+            let min_isr = leader.effective_min_in_sync(state.replica.settings().min_in_sync);
             let replicas = leader.replicas().len();
             drop(state);
             let registered = image.partition(hosted.topic_id, hosted.name.partition);
             let adding = registered.map_or(0, |it| it.adding_replicas.len());
-            tally.reassigning += usize::from(registered.is_some_and(|it| it.is_reassigning()));
-            let led = LeaderStats {
+            collected.reassigning += usize::from(registered.is_some_and(|it| it.is_reassigning()));
+            let stats = LeaderStats {
                 replicas,
                 in_sync,
                 // As in Kafka, a replica that is still being added does not count as missing.
                 is_under_replicated: in_sync < replicas.saturating_sub(adding),
-                is_under_min_in_sync: in_sync < needed,
-                is_at_min_in_sync: in_sync == needed,
+                is_under_min_in_sync: in_sync < min_isr,
+                is_at_min_in_sync: in_sync == min_isr,
             };
-            tally.add(hosted, size_bytes, Some(led));
+            collected.add(hosted, size_bytes, Some(stats));
         }
         let order = |it: &ReplicaStats| (!it.is_unhealthy(), it.name.clone());
-        tally.replicas.sort_by_cached_key(order);
-        tally
+        collected.replicas.sort_by_cached_key(order);
+        collected
     }
 
-    fn add(&mut self, hosted: &HostedPartition, size_bytes: u64, led: Option<LeaderStats>) {
+    fn add(&mut self, hosted: &HostedPartition, size_bytes: u64, stats: Option<LeaderStats>) {
         self.replicas.push(ReplicaStats {
             name: hosted.name.clone(),
             size_bytes,
-            leader_stats: led,
+            leader_stats: stats,
         });
     }
 
@@ -101,8 +101,11 @@ impl PartitionMetrics {
     }
 
     pub(super) fn expose(&self, text: &mut Exposition) {
-        let count =
-            |is: fn(LeaderStats) -> bool| self.led_partitions().filter(|(_, led)| is(*led)).count();
+        let count = |predicate: fn(LeaderStats) -> bool| {
+            self.led_partitions()
+                .filter(|(_, stats)| predicate(*stats))
+                .count()
+        };
         text.value(&metric::PARTITIONS, self.replicas.len() + self.stalled);
         text.value(&metric::LEADERS, self.led_partitions().count());
         text.value(
@@ -113,7 +116,7 @@ impl PartitionMetrics {
         text.value(&metric::AT_MIN_ISR, count(|it| it.is_at_min_in_sync));
         text.value(&metric::REASSIGNING, self.reassigning);
         type LeaderGaugeFn = fn(LeaderStats) -> usize;
-        let each: [(&'static Metric, LeaderGaugeFn); 5] = [
+        let gauges: [(&'static Metric, LeaderGaugeFn); 5] = [
             (&metric::PARTITION_REPLICAS, |it| it.replicas),
             (&metric::PARTITION_IN_SYNC, |it| it.in_sync),
             (&metric::PARTITION_UNDER_REPLICATED, |it| {
@@ -126,9 +129,9 @@ impl PartitionMetrics {
                 it.is_at_min_in_sync.into()
             }),
         ];
-        for (metric, value) in each {
-            for (name, led) in self.led_partitions().take(PARTITIONS_MAX) {
-                write_partition_metric(text, metric, name, value(led));
+        for (metric, value) in gauges {
+            for (name, stats) in self.led_partitions().take(PARTITIONS_MAX) {
+                write_partition_metric(text, metric, name, value(stats));
             }
         }
         for replica in self.replicas.iter().take(PARTITIONS_MAX) {
@@ -147,8 +150,3 @@ fn write_partition_metric(
     let partition = name.partition.to_string();
     text.labelled(metric, &[name.topic.as_str(), &partition], value);
 }
-// RENAME all led stats
-// RENAME all tally collected
-// RENAME all needed min_isr
-// RENAME all is predicate
-// RENAME all each gauges

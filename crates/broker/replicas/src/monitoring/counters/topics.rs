@@ -50,9 +50,8 @@ impl TopicCounters {
 pub(super) fn by_name(
     partitions: &[Arc<HostedPartition>],
 ) -> impl Iterator<Item = (&str, &TopicCounters)> {
-    let named = partitions.iter();
-    let named = named.map(|it| (it.name.topic.as_str(), &**it.counters()));
-    let named: BTreeMap<&str, &TopicCounters> = named.collect();
-    named.into_iter().take(TOPICS_MAX)
+    let topics = partitions.iter();
+    let topics = topics.map(|it| (it.name.topic.as_str(), &**it.counters()));
+    let topics: BTreeMap<&str, &TopicCounters> = topics.collect();
+    topics.into_iter().take(TOPICS_MAX)
 }
-// RENAME all named topics

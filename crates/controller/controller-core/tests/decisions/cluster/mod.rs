@@ -115,19 +115,19 @@ impl Simulation {
             for (index, change) in &change.partitions {
                 let name = format!("{topic}-{index}");
                 if let Some(before) = &change.before {
-                    let (was, is) = (before.partition_epoch, change.after.partition_epoch);
-                    assert!(was < is, "{name}: partition epoch {was} -> {is}");
-                    let (was, is) = (before.leader_epoch, change.after.leader_epoch);
-                    assert!(was <= is, "{name}: leader epoch {was} -> {is}");
+                    let (old, new) = (before.partition_epoch, change.after.partition_epoch);
+                    assert!(old < new, "{name}: partition epoch {old} -> {new}");
+                    let (old, new) = (before.leader_epoch, change.after.leader_epoch);
+                    assert!(old <= new, "{name}: leader epoch {old} -> {new}");
                     assert!(
-                        was < is || before.leader == change.after.leader,
+                        old < new || before.leader == change.after.leader,
                         "{name}: another leader in the same leader epoch"
                     );
                 }
             }
         }
         if self.checks_invariants {
-            self.check();
+            self.check_invariants();
         }
         assert!(before.position() < self.image.position());
         decision.outcome
@@ -135,8 +135,7 @@ impl Simulation {
 
     /// Asserts the invariants that must hold after every decision.
     #[track_caller]
-    // RENAME check check_invariants
-    pub(crate) fn check(&self) {
+    pub(crate) fn check_invariants(&self) {
         for topic in self.image.topics().iter() {
             let minimum = self.min_isr(topic);
             for (index, partition) in topic.partitions.iter() {
@@ -176,10 +175,10 @@ impl Simulation {
                         .any(|member| eligible_leaders.contains(member)),
                     "replica in both ISR and ELR: {name}"
                 );
-                let enough = minimum.min(replicas.len());
+                let min_isr = minimum.min(replicas.len());
                 assert!(
-                    in_sync.len() < enough || eligible_leaders.is_empty(),
-                    "eligible with {enough} in sync: {name}"
+                    in_sync.len() < min_isr || eligible_leaders.is_empty(),
+                    "eligible with {min_isr} in sync: {name}"
                 );
                 if partition.has_leader() {
                     assert!(
@@ -212,15 +211,16 @@ impl Simulation {
 
     pub(crate) fn min_isr(&self, topic: &Topic) -> usize {
         let key = "min.insync.replicas";
-        let own = self
+        let topic_value = self
             .image
             .topic_config(topic.name.as_str())
             .and_then(|config| config.get(key));
-        let all = self
+        let cluster_value = self
             .image
             .config(&metadata::ConfigResource::all_brokers())
             .and_then(|config| config.get(key));
-        own.or(all)
+        topic_value
+            .or(cluster_value)
             .map_or(1, |value| value.parse().expect("a number"))
     }
 
@@ -321,7 +321,7 @@ impl Simulation {
     #[track_caller]
     pub(crate) fn unfence(&mut self, broker: i32) -> HeartbeatOutcome {
         let heartbeat = self.heartbeat_request(broker);
-        self.heartbeat(&heartbeat, alive())
+        self.heartbeat(&heartbeat, all_caught_up())
     }
 
     #[track_caller]
@@ -371,8 +371,8 @@ impl Simulation {
             ..NewTopic::default()
         };
         let decision = decide_create_topics(self.cluster(), &[topic], false);
-        for answer in self.apply(decision) {
-            answer.expect("it can be created");
+        for result in self.apply(decision) {
+            result.expect("it can be created");
         }
     }
 
@@ -425,8 +425,8 @@ impl Simulation {
     #[track_caller]
     pub(crate) fn alter_isr(&mut self, topic: &str, in_sync: &[i32]) {
         let proposal = self.proposal(topic, in_sync);
-        let answer = self.propose(topic, proposal);
-        answer.expect("it is accepted");
+        let result = self.propose(topic, proposal);
+        result.expect("it is accepted");
     }
 
     #[track_caller]
@@ -461,22 +461,21 @@ impl Simulation {
 
     /// Returns the number of partitions that each broker leads.
     pub(crate) fn leaderships(&self) -> BTreeMap<i32, usize> {
-        let mut led = BTreeMap::new();
+        let mut counts = BTreeMap::new();
         for partition in self
             .image
             .topics()
             .iter()
             .flat_map(|topic| topic.partitions.values())
         {
-            *led.entry(partition.leader.0).or_default() += 1;
+            *counts.entry(partition.leader.0).or_default() += 1;
         }
-        led
+        counts
     }
 }
 
 /// Returns liveness data that allows unfencing, with all brokers fully caught up.
-// RENAME alive all_caught_up
-pub(crate) fn alive() -> Liveness {
+pub(crate) fn all_caught_up() -> Liveness {
     Liveness {
         may_unfence: true,
         shutdown_offset: None,
@@ -518,10 +517,3 @@ impl Random {
         }
     }
 }
-// RENAME all answer result
-// RENAME all led counts
-// RENAME all own topic_value
-// RENAME all all cluster_value
-// RENAME all was old
-// RENAME all is new
-// RENAME all enough min_isr

@@ -51,8 +51,9 @@ pub(crate) fn read_begin_request(
     let [partition] = topic.partitions.as_slice() else {
         return None;
     };
-    let ours = topic.topic_name.as_str() == CLUSTER_METADATA && partition.partition_index == 0;
-    ours.then(|| BeginQuorumEpochRequest {
+    let is_metadata_log =
+        topic.topic_name.as_str() == CLUSTER_METADATA && partition.partition_index == 0;
+    is_metadata_log.then(|| BeginQuorumEpochRequest {
         cluster_id: to_owned_string(&request.cluster_id),
         leader: BrokerId(partition.leader_id),
         epoch: LeaderEpoch(partition.leader_epoch),
@@ -110,17 +111,17 @@ pub(super) fn read_epoch_response(
     error_code: i16,
     partition: Option<PartitionResult>,
 ) -> QuorumEpochResponse {
-    let top = from_error_code(error_code);
+    let top_level_error = from_error_code(error_code);
     match partition {
         Some(partition) => QuorumEpochResponse {
             epoch: LeaderEpoch(partition.leader_epoch),
             leader: decode_node_id(partition.leader_id),
-            error: top.or(from_error_code(partition.error_code)),
+            error: top_level_error.or(from_error_code(partition.error_code)),
         },
         None => QuorumEpochResponse {
             epoch: LeaderEpoch::NONE,
             leader: None,
-            error: Some(top.unwrap_or(QuorumError::Invalid)),
+            error: Some(top_level_error.unwrap_or(QuorumError::Invalid)),
         },
     }
 }
@@ -166,17 +167,18 @@ pub(crate) fn read_end_request(
     let [partition] = topic.partitions.as_slice() else {
         return None;
     };
-    let ours = topic.topic_name.as_str() == CLUSTER_METADATA && partition.partition_index == 0;
-    let named = partition
+    let is_metadata_log =
+        topic.topic_name.as_str() == CLUSTER_METADATA && partition.partition_index == 0;
+    let successors = partition
         .preferred_candidates
         .iter()
         .map(|it| BrokerId(it.candidate_id));
-    let named = named.chain(partition.preferred_successors.iter().copied().map(BrokerId));
-    ours.then(|| EndQuorumEpochRequest {
+    let successors = successors.chain(partition.preferred_successors.iter().copied().map(BrokerId));
+    is_metadata_log.then(|| EndQuorumEpochRequest {
         cluster_id: to_owned_string(&request.cluster_id),
         leader: BrokerId(partition.leader_id),
         epoch: LeaderEpoch(partition.leader_epoch),
-        preferred_successors: named.collect(),
+        preferred_successors: successors.collect(),
     })
 }
 
@@ -219,6 +221,3 @@ pub(crate) fn end_response(
         node_endpoints: endpoint.into_iter().collect(),
     }
 }
-// RENAME all ours is_metadata_log
-// RENAME all named successors
-// RENAME all top top_level_error

@@ -60,20 +60,20 @@ pub(super) fn fetch_request(
 pub(super) fn read_fetch_response(
     response: fetch::FetchResponse,
 ) -> (FetchResponse, Option<Bytes>) {
-    let top = from_error_code(response.error_code);
+    let top_level_error = from_error_code(response.error_code);
     let partition = response.responses.into_iter().next();
     let partition = partition.and_then(|topic| topic.partitions.into_iter().next());
     let Some(partition) = partition else {
-        let refused = FetchResponse {
+        let rejected = FetchResponse {
             epoch: LeaderEpoch::NONE,
             leader: None,
-            error: Some(top.unwrap_or(QuorumError::Invalid)),
+            error: Some(top_level_error.unwrap_or(QuorumError::Invalid)),
             high_watermark: None,
             diverging: None,
             snapshot: None,
             has_records: false,
         };
-        return (refused, None);
+        return (rejected, None);
     };
     let position = |epoch: i32, offset: i64| {
         (epoch >= 0 && offset >= 0).then_some(LogPosition {
@@ -90,7 +90,7 @@ pub(super) fn read_fetch_response(
     let response = FetchResponse {
         epoch: LeaderEpoch(partition.current_leader.leader_epoch),
         leader: decode_node_id(partition.current_leader.leader_id),
-        error: top.or(from_error_code(partition.error_code)),
+        error: top_level_error.or(from_error_code(partition.error_code)),
         high_watermark: (high_watermark >= 0).then_some(Offset(high_watermark)),
         diverging: position(
             partition.diverging_epoch.epoch,
@@ -144,10 +144,10 @@ pub fn read_snapshot_request(
         return None;
     };
     let snapshot = &partition.snapshot_id;
-    let ours = topic.name.as_str() == CLUSTER_METADATA && partition.partition == 0;
+    let is_metadata_log = topic.name.as_str() == CLUSTER_METADATA && partition.partition == 0;
     let position = u64::try_from(partition.position).ok()?;
     let bytes_max = u64::try_from(request.max_bytes).ok()?;
-    ours.then(|| {
+    is_metadata_log.then(|| {
         let parsed = SnapshotRequest {
             cluster_id: to_owned_string(&request.cluster_id),
             replica: BrokerId(request.replica_id),
@@ -165,25 +165,25 @@ pub fn read_snapshot_request(
 pub(super) fn read_snapshot_response(
     response: fetch_snapshot::FetchSnapshotResponse,
 ) -> (SnapshotChunk, Option<Bytes>) {
-    let top = from_error_code(response.error_code);
+    let top_level_error = from_error_code(response.error_code);
     let partition = response.topics.into_iter().next();
     let partition = partition.and_then(|topic| topic.partitions.into_iter().next());
     let Some(partition) = partition else {
-        let refused = SnapshotChunk {
+        let rejected = SnapshotChunk {
             epoch: LeaderEpoch::NONE,
             leader: None,
-            error: Some(top.unwrap_or(QuorumError::Invalid)),
+            error: Some(top_level_error.unwrap_or(QuorumError::Invalid)),
             size: 0,
             position: 0,
             len: 0,
         };
-        return (refused, None);
+        return (rejected, None);
     };
     let bytes = partition.unaligned_records.into_bytes().unwrap_or_default();
     let chunk = SnapshotChunk {
         epoch: LeaderEpoch(partition.current_leader.leader_epoch),
         leader: decode_node_id(partition.current_leader.leader_id),
-        error: top.or(from_error_code(partition.error_code)),
+        error: top_level_error.or(from_error_code(partition.error_code)),
         size: u64::try_from(partition.size).unwrap_or(0),
         position: u64::try_from(partition.position).unwrap_or(0),
         len: bytes.len() as u64,
@@ -213,12 +213,12 @@ pub fn read_fetch_request(
     let [partition] = topic.partitions.as_slice() else {
         return None;
     };
-    let ours = if version >= 13 {
+    let is_metadata_log = if version >= 13 {
         topic.topic_id == CLUSTER_METADATA_ID
     } else {
         topic.topic.as_str() == CLUSTER_METADATA
     };
-    if !ours || partition.partition != 0 {
+    if !is_metadata_log || partition.partition != 0 {
         return None;
     }
     let replica = if version >= 15 {
@@ -260,11 +260,11 @@ pub fn fetch_response(
         EpochEndOffset, FetchableTopicResponse, LeaderIdAndEpoch, NodeEndpoint, PartitionData,
         SnapshotId,
     };
-    let mark = fetched.high_watermark.unwrap_or(Offset::NONE).0;
+    let high_watermark = fetched.high_watermark.unwrap_or(Offset::NONE).0;
     let mut partition = PartitionData {
         partition_index: 0,
-        high_watermark: mark,
-        last_stable_offset: mark,
+        high_watermark,
+        last_stable_offset: high_watermark,
         log_start_offset: fetched.log_start_offset.0,
         current_leader: LeaderIdAndEpoch {
             leader_id: encode_node_id(fetched.leader),
@@ -287,14 +287,14 @@ pub fn fetch_response(
                 epoch: snapshot.epoch.0,
             };
         }
-        FetchPlan::Rejected(refusal) if is_top_level(refusal) => {
-            let error_code = to_error_code(refusal).code();
+        FetchPlan::Rejected(error) if is_top_level(error) => {
+            let error_code = to_error_code(error).code();
             return fetch::FetchResponse {
                 error_code,
                 ..fetch::FetchResponse::default()
             };
         }
-        FetchPlan::Rejected(refusal) => partition.error_code = to_error_code(refusal).code(),
+        FetchPlan::Rejected(error) => partition.error_code = to_error_code(error).code(),
     }
     let (topic, topic_id) = request.topic.clone();
     let endpoint = leader_endpoint(fetched.leader, voters);
@@ -345,10 +345,10 @@ pub fn snapshot_response(
             partition.size = i64::try_from(part.size).unwrap_or(i64::MAX);
             partition.unaligned_records = part.bytes;
         }
-        Err(refusal) if is_top_level(refusal) => {
-            return snapshot_error_response(to_error_code(refusal));
+        Err(error) if is_top_level(error) => {
+            return snapshot_error_response(to_error_code(error));
         }
-        Err(refusal) => partition.error_code = to_error_code(refusal).code(),
+        Err(error) => partition.error_code = to_error_code(error).code(),
     }
     let endpoint = leader_endpoint(leader, voters);
     let endpoint = endpoint.map(|(node_id, host, port)| NodeEndpoint {
@@ -374,8 +374,3 @@ pub fn snapshot_error_response(error: ErrorCode) -> fetch_snapshot::FetchSnapsho
         ..fetch_snapshot::FetchSnapshotResponse::default()
     }
 }
-// RENAME all ours is_metadata_log
-// RENAME all top top_level_error
-// RENAME all refused rejected
-// RENAME all refusal error
-// RENAME all mark high_watermark

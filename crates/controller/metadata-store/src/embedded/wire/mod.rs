@@ -165,8 +165,8 @@ pub(crate) fn decode_response(
 
 /// Returns Kafka's error code for a rejection.
 #[must_use]
-pub fn to_error_code(refusal: QuorumError) -> ErrorCode {
-    match refusal {
+pub fn to_error_code(error: QuorumError) -> ErrorCode {
+    match error {
         QuorumError::Fenced => ErrorCode::FencedLeaderEpoch,
         QuorumError::Unknown => ErrorCode::UnknownLeaderEpoch,
         QuorumError::ClusterId => ErrorCode::InconsistentClusterId,
@@ -192,21 +192,21 @@ fn from_error_code(code: i16) -> Option<QuorumError> {
     if code == 0 {
         return None;
     }
-    let known = ALL
+    let matching = ALL
         .into_iter()
-        .find(|refusal| to_error_code(*refusal) as i16 == code);
-    Some(known.unwrap_or(QuorumError::Invalid))
+        .find(|error| to_error_code(*error) as i16 == code);
+    Some(matching.unwrap_or(QuorumError::Invalid))
 }
 
 /// Returns whether the error applies to the whole request rather than to a partition.
-fn is_top_level(refusal: QuorumError) -> bool {
-    refusal == QuorumError::ClusterId
+fn is_top_level(error: QuorumError) -> bool {
+    error == QuorumError::ClusterId
 }
 
 /// Returns the top-level and the partition-level error code. At most one of them is nonzero.
-fn error_codes(refusal: Option<QuorumError>) -> (i16, i16) {
-    let code = refusal.map_or(0, |refusal| to_error_code(refusal) as i16);
-    if refusal.is_some_and(is_top_level) {
+fn error_codes(error: Option<QuorumError>) -> (i16, i16) {
+    let code = error.map_or(0, |error| to_error_code(error) as i16);
+    if error.is_some_and(is_top_level) {
         (code, 0)
     } else {
         (0, code)
@@ -218,5 +218,3 @@ fn leader_endpoint(leader: Option<BrokerId>, voters: &Voters) -> Option<(i32, Te
     let endpoint = voters.get(&leader)?;
     Some((leader.0, endpoint.host.as_str().into(), endpoint.port))
 }
-// RENAME all refusal error
-// RENAME all known matching

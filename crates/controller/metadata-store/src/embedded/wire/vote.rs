@@ -52,8 +52,8 @@ pub(crate) fn read_vote_request(
     if topic.topic_name.as_str() != CLUSTER_METADATA || partition.partition_index != 0 {
         return None;
     }
-    let sensible = partition.last_offset >= 0 && partition.last_offset_epoch >= 0;
-    sensible.then(|| VoteRequest {
+    let is_valid = partition.last_offset >= 0 && partition.last_offset_epoch >= 0;
+    is_valid.then(|| VoteRequest {
         cluster_id: to_owned_string(&request.cluster_id),
         candidate: BrokerId(partition.replica_id),
         epoch: LeaderEpoch(partition.replica_epoch),
@@ -107,19 +107,21 @@ pub(super) fn read_vote_response(response: &vote::VoteResponse) -> VoteResponse 
         .topics
         .first()
         .and_then(|topic| topic.partitions.first());
-    let top = from_error_code(response.error_code);
+    let top_level_error = from_error_code(response.error_code);
     match partition {
         Some(partition) => VoteResponse {
             epoch: LeaderEpoch(partition.leader_epoch),
             leader: decode_node_id(partition.leader_id),
-            granted: partition.vote_granted && top.is_none() && partition.error_code == 0,
-            error: top.or(from_error_code(partition.error_code)),
+            granted: partition.vote_granted
+                && top_level_error.is_none()
+                && partition.error_code == 0,
+            error: top_level_error.or(from_error_code(partition.error_code)),
         },
         None => VoteResponse {
             epoch: LeaderEpoch::NONE,
             leader: None,
             granted: false,
-            error: Some(top.unwrap_or(QuorumError::Invalid)),
+            error: Some(top_level_error.unwrap_or(QuorumError::Invalid)),
         },
     }
 }
@@ -147,5 +149,3 @@ mod tests {
         assert!(!is_accepted(BrokerId(3)));
     }
 }
-// RENAME all sensible is_valid
-// RENAME all top top_level_error

@@ -42,16 +42,19 @@ fn corrupt_log_is_replaced_by_snapshot_and_survives_restart() {
         quorum.advance(SCRUB_INTERVAL);
         assert!(!quorum.members[0].store.needs_snapshot());
         quorum.restart(0);
-        let StoreEvent::Snapshot { records: kept, .. } = &quorum.events(0)[0] else {
+        let StoreEvent::Snapshot {
+            records: restored, ..
+        } = &quorum.events(0)[0]
+        else {
             panic!("the snapshot comes first");
         };
-        assert_eq!(kept, &content, "byte {at}");
+        assert_eq!(restored, &content, "byte {at}");
     }
 }
 
 #[test]
 fn corrupt_or_missing_snapshot_is_rewritten() {
-    for is_gone in [false, true] {
+    for is_missing in [false, true] {
         let mut quorum = TestQuorum::new(1, 8);
         quorum.campaign(0);
         let (_, epoch) = wait_for_leader(&mut quorum);
@@ -63,16 +66,16 @@ fn corrupt_or_missing_snapshot_is_rewritten() {
             offset,
         };
         let content = records(Ticket(77), 3);
-        let keep = |quorum: &mut TestQuorum| {
+        let save_snapshot = |quorum: &mut TestQuorum| {
             quorum.save_snapshot(0, last, &content);
             quorum.members[0].store.needs_snapshot()
         };
-        assert!(!keep(&mut quorum));
+        assert!(!save_snapshot(&mut quorum));
         let disk = quorum.members[0].disk.clone();
         let mut files = disk.files_below(&directory());
         files.retain(|path| path.ends_with(".checkpoint"));
         let path = Path::new(files.first().expect("one"));
-        match is_gone {
+        match is_missing {
             true => disk.remove_file(path).expect("removed"),
             false => disk
                 .flip_bit(path, 150, 2)
@@ -80,16 +83,16 @@ fn corrupt_or_missing_snapshot_is_rewritten() {
         }
         quorum.advance(SCRUB_INTERVAL);
         assert!(quorum.members[0].store.needs_snapshot());
-        assert!(!keep(&mut quorum));
+        assert!(!save_snapshot(&mut quorum));
         quorum.advance(SCRUB_INTERVAL);
         assert!(!quorum.members[0].store.needs_snapshot());
         quorum.restart(0);
-        let StoreEvent::Snapshot { records: kept, .. } = &quorum.events(0)[0] else {
+        let StoreEvent::Snapshot {
+            records: restored, ..
+        } = &quorum.events(0)[0]
+        else {
             panic!("the snapshot comes first");
         };
-        assert_eq!(kept, &content);
+        assert_eq!(restored, &content);
     }
 }
-// RENAME all kept restored
-// RENAME all keep save_snapshot
-// RENAME all is_gone is_missing

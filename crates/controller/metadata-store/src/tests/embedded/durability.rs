@@ -9,7 +9,8 @@ impl TestQuorum {
     fn advance_with_hung_jobs(&mut self, instance: usize, time: Duration) -> Vec<SimEvent> {
         let (end, mut hung) = (self.now.instant + time, Vec::new());
         while self.now.instant < end {
-            let is_job = |_: &_, it: &mut _| matches!(it, SimEvent::Run(of, ..) if *of == instance);
+            let is_job =
+                |_: &_, it: &mut _| matches!(it, SimEvent::Run(owner, ..) if *owner == instance);
             hung.extend(self.queue.extract_if(.., is_job).map(|(_, job)| job));
             self.advance(FLUSH_TIME / 2);
         }
@@ -40,8 +41,11 @@ fn no_leader_is_elected_until_required_vote_is_durable() {
 
         hung.into_iter().for_each(|job| quorum.dispatch(job));
         quorum.advance(Duration::from_secs(30));
-        let won = others.map(|member| quorum.members[member].store.elected_epoch);
-        assert!(won.iter().any(Option::is_some), "{won:?}");
+        let elected_epochs = others.map(|member| quorum.members[member].store.elected_epoch);
+        assert!(
+            elected_epochs.iter().any(Option::is_some),
+            "{elected_epochs:?}"
+        );
     }
 }
 
@@ -58,11 +62,11 @@ fn log_is_retained_and_commits_continue_until_snapshot_is_durable() {
         offset,
     };
     for _ in 0..2 {
-        let kept = quorum.with_store(0, |store, now, effects| {
+        let result = quorum.with_store(0, |store, now, effects| {
             let mut content = records(Ticket(1), 2).into_iter();
             store.save_snapshot(now, epoch_and_offset, Timestamp(5), &mut content, effects)
         });
-        kept.expect("a snapshot");
+        result.expect("a snapshot");
     }
     quorum.commit(0, epoch, Ticket(2), records(Ticket(2), 2));
     let hung = quorum.advance_with_hung_jobs(0, Duration::from_millis(100));
@@ -115,7 +119,7 @@ fn leader_with_hung_flush_resigns_only_if_it_blocks_commits() {
             quorum.advance(Duration::from_millis(600));
         }
         quorum.commit(leader, epoch, Ticket(1), records(Ticket(1), 1));
-        let is_flush = |it: &SimEvent| matches!(it, SimEvent::Flush(of, ..) if *of == leader);
+        let is_flush = |it: &SimEvent| matches!(it, SimEvent::Flush(owner, ..) if *owner == leader);
         quorum.queue.retain(|_, it| !is_flush(it));
         quorum.advance(Duration::from_secs(4));
 
@@ -127,6 +131,3 @@ fn leader_with_hung_flush_resigns_only_if_it_blocks_commits() {
         }
     }
 }
-// RENAME all of owner
-// RENAME all won elected_epochs
-// RENAME all kept result

@@ -60,7 +60,7 @@ impl SlowQuorum {
         let keys = self.quorum.queue.keys().copied();
         for key in keys.filter(|key| key.1 > order).collect::<Vec<_>>() {
             let event = self.quorum.queue.remove(&key).expect("it exists");
-            let takes = match &event {
+            let duration = match &event {
                 SimEvent::Flush(..) => self.flush[member],
                 SimEvent::Run(..) => self.flush[member] * 2,
                 SimEvent::Request(..) | SimEvent::Response(..) => self.delay,
@@ -70,7 +70,7 @@ impl SlowQuorum {
                 let after = call.deadline.since(self.quorum.now.instant);
                 self.quorum.schedule(after, timeout);
             }
-            let delayed = (key.0 + takes, key.1);
+            let delayed = (key.0 + duration, key.1);
             self.quorum.queue.insert(delayed, event);
         }
     }
@@ -94,19 +94,23 @@ fn assert_fails_over(flush: [Duration; 2], delay: Duration, limit: Duration) {
         };
         let others = [(old + 1) % 3, (old + 2) % 3];
         (slow.flush[others[0]], slow.flush[others[1]]) = flush.into();
-        let won = |slow: &SlowQuorum| {
+        let elected_epoch = |slow: &SlowQuorum| {
             let mut others = others.iter();
             others.find_map(|&member| slow.quorum.members[member].store.elected_epoch)
         };
-        while won(&slow).is_none() {
+        while elected_epoch(&slow).is_none() {
             assert!(slow.quorum.now.instant < deadline, "seed {seed}: no leader");
             slow.step();
         }
-        let epoch = won(&slow);
+        let epoch = elected_epoch(&slow);
         while slow.quorum.now.instant < deadline + ms(10_000) {
             slow.step();
         }
-        assert_eq!(won(&slow), epoch, "seed {seed}: the leader was replaced");
+        assert_eq!(
+            elected_epoch(&slow),
+            epoch,
+            "seed {seed}: the leader was replaced"
+        );
     }
 }
 
@@ -129,5 +133,3 @@ fn election_succeeds_when_one_voter_has_a_slow_disk() {
 fn election_succeeds_when_a_round_trip_takes_800_ms() {
     assert_fails_over([ms(1); 2], ms(400), ms(10_000));
 }
-// RENAME all takes duration
-// RENAME all won elected_epoch

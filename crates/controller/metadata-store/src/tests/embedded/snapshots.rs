@@ -22,13 +22,13 @@ fn restarted_member_recovers_from_snapshot_and_log() {
     quorum.restart(0);
     let StoreEvent::Snapshot {
         last_offset,
-        records: kept,
+        records: restored,
         ..
     } = &quorum.events(0)[0]
     else {
         panic!("the snapshot comes first");
     };
-    assert_eq!((*last_offset, kept), (at, &snapshot));
+    assert_eq!((*last_offset, restored), (at, &snapshot));
     quorum.members[0].events.remove(0);
     quorum.campaign(0);
     wait_for(&mut quorum, "the member is re-elected", |quorum| {
@@ -59,10 +59,10 @@ fn lagging_member_fetches_snapshot() {
     campaign_all(&mut quorum);
     let (leader, epoch) = wait_for_leader(&mut quorum);
     quorum.advance(Duration::from_millis(50));
-    let behind = (leader + 1) % 3;
+    let lagging = (leader + 1) % 3;
     quorum
         .isolated_until
-        .insert(behind, quorum.now.instant + Duration::from_secs(2));
+        .insert(lagging, quorum.now.instant + Duration::from_secs(2));
     for ticket in 1..=60 {
         quorum.commit(leader, epoch, Ticket(ticket), records(Ticket(ticket), 2));
         quorum.advance(Duration::from_millis(4));
@@ -77,11 +77,11 @@ fn lagging_member_fetches_snapshot() {
     quorum.save_snapshot(leader, last, &content);
     wait_for(&mut quorum, "the snapshot arrives", |quorum| {
         quorum
-            .events(behind)
+            .events(lagging)
             .iter()
             .any(|event| matches!(event, StoreEvent::Snapshot { .. }))
     });
-    let snapshot = quorum.events(behind).iter().find_map(|event| match event {
+    let snapshot = quorum.events(lagging).iter().find_map(|event| match event {
         StoreEvent::Snapshot {
             last_offset,
             records,
@@ -95,12 +95,10 @@ fn lagging_member_fetches_snapshot() {
         "the batches after the snapshot arrive",
         |quorum| {
             let last = log.last().map(|(at, _, _)| *at);
-            quorum.events(behind).iter().any(|event| match event {
+            quorum.events(lagging).iter().any(|event| match event {
                 StoreEvent::Batch(batch) => Some(batch.last_offset) == last,
                 _ => false,
             })
         },
     );
 }
-// RENAME all kept restored
-// RENAME all behind lagging

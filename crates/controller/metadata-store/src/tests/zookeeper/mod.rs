@@ -188,10 +188,10 @@ impl ZookeeperCluster {
                 }
                 Output::Exit(reason) => self.exits[instance] = Some(reason),
                 Output::Call(call) => {
-                    let answer = self.probe_result(&call);
+                    let result = self.probe_result(&call);
                     let mut next = Effects::default();
                     let store = &mut self.instances[instance];
-                    assert!(store.on_call_completed(self.now, call.id, &answer, &mut next));
+                    assert!(store.on_call_completed(self.now, call.id, &result, &mut next));
                     self.apply_effects(instance, next);
                 }
                 other => panic!("unexpected output: {other:?}"),
@@ -284,9 +284,9 @@ impl TestCluster for ZookeeperCluster {
                 .any(|event| matches!(event, StoreEvent::Elected { .. }))
         };
         for _ in 0..1_000 {
-            let (holder, _) = wait_for_leader(self);
+            let (leader, _) = wait_for_leader(self);
             let missing = (0..self.instance_count()).any(|instance| {
-                instance != holder && !has_won(&self.events[instance][before[instance]..])
+                instance != leader && !has_won(&self.events[instance][before[instance]..])
             });
             if !missing {
                 return;
@@ -375,26 +375,25 @@ fn reported_records(reported: &[StoreEvent]) -> Vec<Record> {
     all
 }
 
-fn outcome_of(reported: &[StoreEvent], wanted: Ticket) -> Option<StoreEvent> {
+fn outcome_of(reported: &[StoreEvent], expected: Ticket) -> Option<StoreEvent> {
     let mut events = reported.iter();
-    let is_end = |event: &&StoreEvent| match event {
+    let is_outcome = |event: &&StoreEvent| match event {
         StoreEvent::Committed { ticket, .. }
         | StoreEvent::PartiallyCommitted { ticket, .. }
-        | StoreEvent::OutcomeUnknown { ticket } => *ticket == wanted,
+        | StoreEvent::OutcomeUnknown { ticket } => *ticket == expected,
         _ => false,
     };
-    events.find(is_end).cloned()
+    events.find(is_outcome).cloned()
 }
 
 /// Waits for a controller with an epoch greater than `above`, without inspecting the records.
-// RENAME local instances cluster
 fn wait_for_controller(
-    instances: &mut ZookeeperCluster,
+    cluster: &mut ZookeeperCluster,
     above: ControllerEpoch,
 ) -> (usize, ControllerEpoch) {
     for _ in 0..30_000 {
-        for instance in 0..instances.instance_count() {
-            let won = instances.events[instance]
+        for instance in 0..cluster.instance_count() {
+            let elected = cluster.events[instance]
                 .iter()
                 .rev()
                 .find_map(|event| match event {
@@ -402,16 +401,11 @@ fn wait_for_controller(
                     StoreEvent::LeadershipLost { .. } => Some(None),
                     _ => None,
                 });
-            if let Some(Some(epoch)) = won.filter(|epoch| *epoch > Some(above)) {
+            if let Some(Some(epoch)) = elected.filter(|epoch| *epoch > Some(above)) {
                 return (instance, epoch);
             }
         }
-        instances.advance(Duration::from_millis(1));
+        cluster.advance(Duration::from_millis(1));
     }
     panic!("no controller was elected");
 }
-// RENAME all answer result
-// RENAME all holder leader
-// RENAME all wanted expected
-// RENAME all won elected
-// RENAME all is_end is_outcome

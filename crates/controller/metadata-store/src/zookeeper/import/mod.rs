@@ -36,10 +36,10 @@ pub struct ImportBlocker {
 }
 
 impl ImportBlocker {
-    fn new(path: impl Into<String>, why: impl Into<String>) -> Self {
+    fn new(path: impl Into<String>, reason: impl Into<String>) -> Self {
         Self {
             path: path.into(),
-            reason: why.into(),
+            reason: reason.into(),
         }
     }
 }
@@ -54,8 +54,8 @@ impl std::error::Error for ImportBlocker {}
 
 impl From<MalformedZnode> for ImportBlocker {
     fn from(error: MalformedZnode) -> Self {
-        let why = format!("{}; repair it with ZooKeeper's shell", error.reason);
-        Self::new(error.path, why)
+        let reason = format!("{}; repair it with ZooKeeper's shell", error.reason);
+        Self::new(error.path, reason)
     }
 }
 
@@ -104,14 +104,14 @@ impl ImportPlan {
 
 /// Validates `tree` and plans its import. On failure, returns all problems found.
 pub fn plan_import(tree: &ZnodeTree) -> Result<ImportPlan, Vec<ImportBlocker>> {
-    let mut obstacles = Vec::new();
-    let cluster_id = ok_or_collect(&mut obstacles, cluster_id(tree));
-    let controller_epoch = ok_or_collect(&mut obstacles, controller_epoch(tree));
-    check_cluster_stopped(tree, &mut obstacles);
+    let mut blockers = Vec::new();
+    let cluster_id = ok_or_collect(&mut blockers, cluster_id(tree));
+    let controller_epoch = ok_or_collect(&mut blockers, controller_epoch(tree));
+    check_cluster_stopped(tree, &mut blockers);
     let epoch = controller_epoch.unwrap_or(ControllerEpoch(i32::MAX));
-    let picture: ZnodeCache = tree.clone();
-    let (records, malformed) = read_records_lenient(&picture, epoch);
-    obstacles.extend(malformed.into_iter().map(ImportBlocker::from));
+    let cache: ZnodeCache = tree.clone();
+    let (records, malformed) = read_records_lenient(&cache, epoch);
+    blockers.extend(malformed.into_iter().map(ImportBlocker::from));
     let position = Position {
         epoch,
         offset: Offset::ZERO,
@@ -119,18 +119,18 @@ pub fn plan_import(tree: &ZnodeTree) -> Result<ImportPlan, Vec<ImportBlocker>> {
     let image = Image::from_snapshot(position, records).map_err(|error| {
         ImportBlocker::new("/", format!("the znodes contradict each other: {error}"))
     });
-    let image = ok_or_collect(&mut obstacles, image);
+    let image = ok_or_collect(&mut blockers, image);
     if let Some(image) = &image {
         for topic in image.topics().iter() {
-            check_topic(topic, &mut obstacles);
+            check_topic(topic, &mut blockers);
         }
     }
     let (Some(cluster_id), Some(controller_epoch), Some(image), []) =
-        (cluster_id, controller_epoch, image, obstacles.as_slice())
+        (cluster_id, controller_epoch, image, blockers.as_slice())
     else {
-        return Err(obstacles);
+        return Err(blockers);
     };
-    let mut survey = ImportPlan {
+    let mut plan = ImportPlan {
         cluster_id,
         controller_epoch,
         is_imported: tree.contains_key(paths::COMMIT),
@@ -139,21 +139,21 @@ pub fn plan_import(tree: &ZnodeTree) -> Result<ImportPlan, Vec<ImportBlocker>> {
         image,
         writes: Vec::new(),
     };
-    survey.writes = import_writes(tree, &survey);
-    Ok(survey)
+    plan.writes = import_writes(tree, &plan);
+    Ok(plan)
 }
 
 fn ok_or_collect<T>(
-    obstacles: &mut Vec<ImportBlocker>,
+    blockers: &mut Vec<ImportBlocker>,
     read: Result<T, ImportBlocker>,
 ) -> Option<T> {
-    read.map_err(|obstacle| obstacles.push(obstacle)).ok()
+    read.map_err(|blocker| blockers.push(blocker)).ok()
 }
 
 fn missing_znode(path: &str) -> ImportBlocker {
-    let why = "it is missing, so this is not a Kafka cluster: correct zookeeper.connect (with its \
-               chroot)";
-    ImportBlocker::new(path, why)
+    let reason = "it is missing, so this is not a Kafka cluster: correct zookeeper.connect (with \
+         its chroot)";
+    ImportBlocker::new(path, reason)
 }
 
 fn parse_znode<T>(
@@ -190,63 +190,63 @@ fn child_names(tree: &ZnodeTree, parent: &str) -> Vec<String> {
 
 /// Checks that no broker is running, that no KRaft migration has started, and that the required
 /// znodes exist.
-fn check_cluster_stopped(tree: &ZnodeTree, obstacles: &mut Vec<ImportBlocker>) {
+fn check_cluster_stopped(tree: &ZnodeTree, blockers: &mut Vec<ImportBlocker>) {
     for broker in child_names(tree, paths::BROKER_IDS) {
-        let why = format!(
+        let reason = format!(
             "broker {broker} is running: stop every broker first. The znode of a killed broker \
              disappears when its session ends (zookeeper.session.timeout.ms)"
         );
-        obstacles.push(ImportBlocker::new(
+        blockers.push(ImportBlocker::new(
             format!("{}/{broker}", paths::BROKER_IDS),
-            why,
+            reason,
         ));
     }
     if let Some((data, _)) = tree.get(paths::CONTROLLER) {
-        let who = match content::read_controller(data) {
+        let description = match content::read_controller(data) {
             Ok(broker) => format!("broker {broker} is the controller"),
-            Err(why) => format!("a controller is active, but {why}"),
+            Err(reason) => format!("a controller is active, but {reason}"),
         };
-        let why = format!("{who}: stop every broker first");
-        obstacles.push(ImportBlocker::new(paths::CONTROLLER, why));
+        let reason = format!("{description}: stop every broker first");
+        blockers.push(ImportBlocker::new(paths::CONTROLLER, reason));
     }
     if tree.contains_key(MIGRATION) {
-        let why = "the cluster has begun to migrate to KRaft: finish or revert that with Kafka's \
-                   tools first";
-        obstacles.push(ImportBlocker::new(MIGRATION, why));
+        let reason = "the cluster has begun to migrate to KRaft: finish or revert that with \
+             Kafka's tools first";
+        blockers.push(ImportBlocker::new(MIGRATION, reason));
     }
     for path in [paths::BROKER_IDS, paths::TOPICS] {
         if !tree.contains_key(path) {
-            obstacles.push(missing_znode(path));
+            blockers.push(missing_znode(path));
         }
     }
 }
 
 /// Checks for inconsistencies that Kafka never writes, even though each znode is well-formed.
-fn check_topic(topic: &Topic, obstacles: &mut Vec<ImportBlocker>) {
+fn check_topic(topic: &Topic, blockers: &mut Vec<ImportBlocker>) {
     let name = topic.name.as_str();
     let path = paths::topic(name);
     let below = format!("{path}/");
-    if obstacles
+    if blockers
         .iter()
         .any(|it| it.path == path || it.path.starts_with(&below))
     {
         // An unreadable partition is absent from the image and has already been reported.
         return;
     }
-    for (place, (index, partition)) in topic.partitions.iter().enumerate() {
-        if i32::try_from(place) != Ok(index.0) {
-            let why = format!("partition {place} is missing, but partition {index} exists");
-            obstacles.push(ImportBlocker::new(&path, why));
+    for (expected, (index, partition)) in topic.partitions.iter().enumerate() {
+        if i32::try_from(expected) != Ok(index.0) {
+            let reason = format!("partition {expected} is missing, but partition {index} exists");
+            blockers.push(ImportBlocker::new(&path, reason));
             return;
         }
-        let wrong = partition_state_error(partition);
-        obstacles.extend(wrong.map(|why| ImportBlocker::new(paths::state(name, *index), why)));
+        let error = partition_state_error(partition);
+        blockers.extend(error.map(|reason| ImportBlocker::new(paths::state(name, *index), reason)));
     }
 }
 
 fn partition_state_error(partition: &PartitionRegistration) -> Option<String> {
-    let nobody = partition.in_sync.is_empty() && partition.eligible_leaders.is_empty();
-    if nobody && partition.last_known_eligible_leaders.is_empty() {
+    let has_no_candidate = partition.in_sync.is_empty() && partition.eligible_leaders.is_empty();
+    if has_no_candidate && partition.last_known_eligible_leaders.is_empty() {
         return Some("\"isr\" is empty, so no replica is known to have all records".to_owned());
     }
     let leader = partition.leader;
@@ -278,41 +278,40 @@ const SKIPPED_PATHS: [(&str, &str); 4] = [
 ];
 
 fn skipped_znodes(tree: &ZnodeTree) -> Vec<SkippedZnodes> {
-    let mut left = Vec::new();
-    let mut say = |path: &str, count: usize, why| {
+    let mut skipped = Vec::new();
+    let mut add = |path: &str, count: usize, reason| {
         if count > 0 {
             let path = path.to_owned();
-            left.push(SkippedZnodes {
+            skipped.push(SkippedZnodes {
                 path,
                 count,
-                reason: why,
+                reason,
             });
         }
     };
-    for (path, why) in SKIPPED_PATHS {
+    for (path, reason) in SKIPPED_PATHS {
         let below = format!("{path}/");
         let leaves = tree
             .iter()
             .filter(|(node, (data, stat))| {
-                let is_one = node.starts_with(&below) || **node == path && !data.is_empty();
-                is_one && stat.children == 0
+                let is_match = node.starts_with(&below) || **node == path && !data.is_empty();
+                is_match && stat.children == 0
             })
             .count();
-        say(path, leaves, why);
+        add(path, leaves, reason);
     }
     for name in child_names(tree, "") {
         let path = format!("/{name}");
-        if !is_known(&path) {
-            say(&path, 1, "it is nothing of Kafka's");
+        if !is_known_root(&path) {
+            add(&path, 1, "it is nothing of Kafka's");
         }
     }
-    left
+    skipped
 }
 
 /// Returns whether a top-level znode belongs to Kafka, Highwater or ZooKeeper.
-// RENAME is_known is_known_root
-fn is_known(path: &str) -> bool {
-    let kafkas = [
+fn is_known_root(path: &str) -> bool {
+    let acl_roots = [
         paths::ACLS,
         paths::ACL_CHANGES,
         paths::EXTENDED_ACLS,
@@ -325,14 +324,14 @@ fn is_known(path: &str) -> bool {
         "/delegation_token",
         "/zookeeper",
     ];
-    paths::INITIAL_ZNODES.contains(&path) || kafkas.contains(&path) || others.contains(&path)
+    paths::INITIAL_ZNODES.contains(&path) || acl_roots.contains(&path) || others.contains(&path)
 }
 
 /// Returns the writes that create the missing initial znodes and a placeholder registration for
 /// each broker. The placeholder records that the broker last ran Kafka, and has lost no data if it
 /// shut down cleanly.
-fn import_writes(tree: &ZnodeTree, survey: &ImportPlan) -> Vec<Vec<Write>> {
-    if survey.is_imported {
+fn import_writes(tree: &ZnodeTree, plan: &ImportPlan) -> Vec<Vec<Write>> {
+    if plan.is_imported {
         return Vec::new();
     }
     let create = |path: String, data: Bytes| Write::Create {
@@ -341,16 +340,16 @@ fn import_writes(tree: &ZnodeTree, survey: &ImportPlan) -> Vec<Vec<Write>> {
         ephemeral: false,
     };
     // The Highwater marker is written last, so an interrupted import can be repeated.
-    let foundations = paths::INITIAL_ZNODES
+    let initial_znodes = paths::INITIAL_ZNODES
         .into_iter()
         .filter(|path| *path != paths::COMMIT && !tree.contains_key(*path))
         .map(|path| create(path.to_owned(), Bytes::new()));
-    let brokers = survey.brokers().into_iter().filter_map(|broker| {
+    let brokers = plan.brokers().into_iter().filter_map(|broker| {
         let path = paths::broker(broker);
         let registration = registrations::kafka_placeholder(broker);
         (!tree.contains_key(&path)).then(|| create(path, registration))
     });
-    let all: Vec<Write> = foundations.chain(brokers).collect();
+    let all: Vec<Write> = initial_znodes.chain(brokers).collect();
     let mut writes: Vec<Vec<Write>> = all
         .chunks(CREATIONS_PER_WRITE_MAX)
         .map(<[Write]>::to_vec)
@@ -362,17 +361,3 @@ fn import_writes(tree: &ZnodeTree, survey: &ImportPlan) -> Vec<Vec<Write>> {
 /// Maximum number of znodes created per write. Each takes about 100 bytes of ZooKeeper's default
 /// limit of 1 MB.
 const CREATIONS_PER_WRITE_MAX: usize = 1_000;
-// RENAME all why reason
-// RENAME all obstacles blockers
-// RENAME all obstacle blocker
-// RENAME all picture cache
-// RENAME all survey plan
-// RENAME all who description
-// RENAME all place expected
-// RENAME all wrong error
-// RENAME all nobody has_no_candidate
-// RENAME all left skipped
-// RENAME all say add
-// RENAME all is_one is_match
-// RENAME all kafkas acl_roots
-// RENAME all foundations initial_znodes

@@ -34,21 +34,21 @@ fn import_blockers(tree: &ZnodeTree) -> Vec<ImportBlocker> {
 #[test]
 fn all_metadata_of_real_kafka_cluster_is_imported() {
     let tree = kafka_tree();
-    let survey = plan_import(&tree).expect("no import blockers");
-    assert_eq!(survey.cluster_id, "hQgOW922Qku8vVDq8NDs5w");
-    assert_eq!(survey.controller_epoch, ControllerEpoch(1));
-    assert_eq!(survey.skipped, []);
-    assert!(!survey.is_imported);
-    assert_eq!(survey.brokers(), [0, 1, 2].map(BrokerId).into());
-    let orders = survey.image.topic("orders").expect("a topic");
+    let plan = plan_import(&tree).expect("no import blockers");
+    assert_eq!(plan.cluster_id, "hQgOW922Qku8vVDq8NDs5w");
+    assert_eq!(plan.controller_epoch, ControllerEpoch(1));
+    assert_eq!(plan.skipped, []);
+    assert!(!plan.is_imported);
+    assert_eq!(plan.brokers(), [0, 1, 2].map(BrokerId).into());
+    let orders = plan.image.topic("orders").expect("a topic");
     let id: TopicId = "eWv0zwh2S7ONK7bADjR8rg".parse().expect("an id");
     assert_eq!((orders.id, orders.partition_count()), (id, 3));
     let first = orders.partitions.iter().next().expect("a partition").1;
     assert_eq!(first.replicas, [0, 2, 1].map(BrokerId));
     assert_eq!(first.in_sync, [BrokerId(2)]);
     assert_eq!((first.leader_epoch.0, first.partition_epoch.0), (2, 2));
-    assert_eq!(survey.image.next_producer_id().0, 1_000);
-    let offsets = survey.image.topic("__consumer_offsets");
+    assert_eq!(plan.image.next_producer_id().0, 1_000);
+    let offsets = plan.image.topic("__consumer_offsets");
     assert_eq!(offsets.map(|topic| topic.partition_count()), Some(4));
 }
 
@@ -92,15 +92,15 @@ fn running_or_migrating_cluster_is_rejected() {
         r#"{"version":2,"brokerid":2,"timestamp":"1","kraftControllerEpoch":-1}"#,
     );
     put(&mut tree, "/migration", "{}");
-    let found = import_blockers(&tree);
-    let paths: Vec<_> = found.iter().map(|it| it.path.as_str()).collect();
+    let blockers = import_blockers(&tree);
+    let paths: Vec<_> = blockers.iter().map(|it| it.path.as_str()).collect();
     assert_eq!(paths, ["/brokers/ids/2", "/controller", "/migration"]);
     assert!(
-        found[0]
+        blockers[0]
             .reason
             .contains("broker 2 is running: stop every broker")
     );
-    assert!(found[1].reason.contains("broker 2 is the controller"));
+    assert!(blockers[1].reason.contains("broker 2 is the controller"));
 }
 
 /// Test cases: a znode path, its invalid data, and a fragment of the expected message.
@@ -223,33 +223,33 @@ const MALFORMED_ZNODES: [(&str, &str, &str); 30] = [
 
 #[test]
 fn malformed_or_missing_znode_is_reported_with_path_and_reason() {
-    for (path, data, why) in MALFORMED_ZNODES {
+    for (path, data, reason) in MALFORMED_ZNODES {
         let mut tree = kafka_tree();
         put(&mut tree, path, data);
-        let found = import_blockers(&tree);
+        let blockers = import_blockers(&tree);
         assert!(
-            found
+            blockers
                 .iter()
-                .any(|it| it.path == path && it.reason.contains(why)),
-            "{path} {data}: {found:?}"
+                .any(|it| it.path == path && it.reason.contains(reason)),
+            "{path} {data}: {blockers:?}"
         );
     }
-    let needed = [
+    let required = [
         "/cluster/id",
         "/controller_epoch",
         "/brokers/ids",
         "/brokers/topics",
         "/brokers/topics/orders/partitions/1/state",
     ];
-    for path in needed {
+    for path in required {
         let mut tree = kafka_tree();
         tree.remove(path);
-        let found = import_blockers(&tree);
+        let blockers = import_blockers(&tree);
         assert!(
-            found
+            blockers
                 .iter()
                 .any(|it| it.path == path && it.reason.contains("missing")),
-            "{path}: {found:?}"
+            "{path}: {blockers:?}"
         );
     }
     assert!(!import_blockers(&ZnodeTree::new()).is_empty());
@@ -288,35 +288,35 @@ fn skipped_znodes_are_counted() {
     put(&mut tree, "/admin/delete_topics/orders", "");
     let tokens = tree.get_mut("/delegation_token/tokens");
     tokens.expect("it is there").1.children = 2;
-    let survey = plan_import(&tree).expect("no import blockers");
-    let left: Vec<_> = survey
+    let plan = plan_import(&tree).expect("no import blockers");
+    let skipped: Vec<_> = plan
         .skipped
         .iter()
         .map(|it| (it.path.as_str(), it.count))
         .collect();
     assert_eq!(
-        left,
+        skipped,
         [
             ("/delegation_token/tokens", 2),
             ("/admin/reassign_partitions", 1),
             ("/mine", 1)
         ]
     );
-    assert_eq!(survey.pending_deletions, ["orders"]);
-    assert!(survey.image.topic("orders").is_none());
+    assert_eq!(plan.pending_deletions, ["orders"]);
+    assert!(plan.image.topic("orders").is_none());
 }
 
 #[test]
 fn random_corruption_never_panics() {
-    let whole = kafka_tree();
-    let paths: Vec<String> = whole.keys().cloned().collect();
+    let original = kafka_tree();
+    let paths: Vec<String> = original.keys().cloned().collect();
     let mut random = Random::new(7);
     let mut below = |count: usize| {
-        let place = random.below(u64::try_from(count.max(1)).expect("small"));
-        usize::try_from(place).expect("small")
+        let index = random.below(u64::try_from(count.max(1)).expect("small"));
+        usize::try_from(index).expect("small")
     };
     for _ in 0..4_000 {
-        let mut tree = whole.clone();
+        let mut tree = original.clone();
         let path = &paths[below(paths.len())];
         let node = tree.get_mut(path).expect("it is there");
         let mut data = node.0.to_vec();
@@ -327,22 +327,15 @@ fn random_corruption_never_panics() {
                 data[at] = u8::try_from(below(256)).expect("a byte");
             }
             2 => data.extend_from_slice(b"}"),
-            _ => data = whole[&paths[below(paths.len())]].0.to_vec(),
+            _ => data = original[&paths[below(paths.len())]].0.to_vec(),
         }
         node.0 = data.into();
-        if let Err(found) = plan_import(&tree) {
+        if let Err(blockers) = plan_import(&tree) {
             assert!(
-                found
+                blockers
                     .iter()
                     .all(|it| it.path.starts_with('/') && !it.reason.is_empty())
             );
         }
     }
 }
-// RENAME all survey plan
-// RENAME all found blockers
-// RENAME all why reason
-// RENAME all left skipped
-// RENAME all whole original
-// RENAME all place index
-// RENAME all needed required

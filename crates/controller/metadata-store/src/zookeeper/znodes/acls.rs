@@ -43,13 +43,13 @@ fn to_pascal_case(name: &str) -> String {
 
 /// Returns whether ZooKeeper accepts `name` as a znode name.
 fn is_valid_znode_name(name: &str) -> bool {
-    let is_refused = |letter: char| {
+    let is_forbidden = |letter: char| {
         letter == '/'
             || letter.is_control()
             || ('\u{e000}'..='\u{f8ff}').contains(&letter)
             || letter >= '\u{fff0}'
     };
-    !["", ".", ".."].contains(&name) && !name.chars().any(is_refused)
+    !["", ".", ".."].contains(&name) && !name.chars().any(is_forbidden)
 }
 
 impl ResourcePattern {
@@ -153,11 +153,11 @@ impl ResourcePattern {
     }
 
     /// Returns the image's entries for this pattern, with their IDs.
-    pub(super) fn entries(&self, known: &AccessControl) -> ParseResult<Vec<(AclEntry, Uuid)>> {
+    pub(super) fn entries(&self, acls: &AccessControl) -> ParseResult<Vec<(AclEntry, Uuid)>> {
         let (resource_type, pattern_type) =
             (self.resource_type.number(), self.pattern_type.number());
-        let of_pattern = known.entries_for_pattern(resource_type, pattern_type, &self.name);
-        let entries = of_pattern.into_iter().flat_map(|entries| entries.values());
+        let matching = acls.entries_for_pattern(resource_type, pattern_type, &self.name);
+        let entries = matching.into_iter().flat_map(|entries| entries.values());
         let entries = entries.flat_map(|entries| entries.iter());
         entries
             .map(|entry| Ok((AclEntry::from_record(&entry.record)?, entry.record.id)))
@@ -217,7 +217,7 @@ pub(super) fn decode(data: &[u8]) -> ParseResult<BTreeSet<AclEntry>> {
         return Ok(BTreeSet::new());
     }
     let object = content::parse_versioned(data, 1)?;
-    let entries = content::list(content::field(&object, "acls")?, "acls")?;
+    let entries = content::parse_list(content::field(&object, "acls")?, "acls")?;
     entries.iter().map(read_entry).collect()
 }
 
@@ -247,6 +247,3 @@ fn read_entry(value: &Value) -> ParseResult<AclEntry> {
             .ok_or_else(|| unknown("permissionType", permission))?,
     })
 }
-// RENAME all is_refused is_forbidden
-// RENAME all known acls
-// RENAME all of_pattern matching

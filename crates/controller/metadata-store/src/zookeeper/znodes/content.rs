@@ -77,8 +77,7 @@ pub(super) fn field<'a>(object: &'a Map<String, Value>, name: &str) -> ParseResu
         .ok_or_else(|| format!("the field \"{name}\" is missing"))
 }
 
-// RENAME integer parse_integer
-pub(super) fn integer<T: TryFrom<i64>>(value: &Value, name: &str) -> ParseResult<T> {
+pub(super) fn parse_integer<T: TryFrom<i64>>(value: &Value, name: &str) -> ParseResult<T> {
     let number = value.as_i64().and_then(|number| T::try_from(number).ok());
     number.ok_or_else(|| format!("\"{name}\" is {value}, not a number in its range"))
 }
@@ -87,7 +86,7 @@ pub(super) fn integer_field<T: TryFrom<i64>>(
     object: &Map<String, Value>,
     name: &str,
 ) -> ParseResult<T> {
-    integer(field(object, name)?, name)
+    parse_integer(field(object, name)?, name)
 }
 
 pub(super) fn string_field<'a>(object: &'a Map<String, Value>, name: &str) -> ParseResult<&'a str> {
@@ -108,16 +107,16 @@ pub(super) fn parse_uuid(text: &str) -> ParseResult<Uuid> {
     text.parse::<Uuid>()
 }
 
-// RENAME list parse_list
-pub(super) fn list<'a>(value: &'a Value, name: &str) -> ParseResult<&'a Vec<Value>> {
+pub(super) fn parse_list<'a>(value: &'a Value, name: &str) -> ParseResult<&'a Vec<Value>> {
     value
         .as_array()
         .ok_or_else(|| format!("\"{name}\" is {}, not a list", json_type_name(value)))
 }
 
 fn broker_list(value: &Value, name: &str) -> ParseResult<Vec<BrokerId>> {
-    let ids = list(value, name)?.iter();
-    ids.map(|id| integer(id, name).map(BrokerId)).collect()
+    let ids = parse_list(value, name)?.iter();
+    ids.map(|id| parse_integer(id, name).map(BrokerId))
+        .collect()
 }
 
 fn broker_list_field(object: &Map<String, Value>, name: &str) -> ParseResult<Vec<BrokerId>> {
@@ -125,7 +124,7 @@ fn broker_list_field(object: &Map<String, Value>, name: &str) -> ParseResult<Vec
 }
 
 pub(super) fn uuid_list_field(object: &Map<String, Value>, name: &str) -> ParseResult<Vec<Uuid>> {
-    let ids = list(field(object, name)?, name)?.iter();
+    let ids = parse_list(field(object, name)?, name)?.iter();
     ids.map(|value| parse_uuid(value.as_str().unwrap_or_default()))
         .collect()
 }
@@ -139,8 +138,7 @@ pub(super) fn uuid_strings(ids: &[Uuid]) -> Vec<String> {
 }
 
 /// Encodes `/cluster/id`.
-// RENAME cluster_id encode_cluster_id
-pub(crate) fn cluster_id(id: &str) -> Bytes {
+pub(crate) fn encode_cluster_id(id: &str) -> Bytes {
     json_bytes(&json!({"version": "1", "id": id}))
 }
 
@@ -149,8 +147,7 @@ pub(crate) fn read_cluster_id(data: &[u8]) -> ParseResult<String> {
 }
 
 /// Encodes `/controller` in the format of Kafka 3.4 and later.
-// RENAME controller encode_controller
-pub(crate) fn controller(broker: BrokerId, now_ms: i64) -> Bytes {
+pub(crate) fn encode_controller(broker: BrokerId, now_ms: i64) -> Bytes {
     json_bytes(&json!({
         "version": 2,
         "brokerid": broker.0,
@@ -164,8 +161,7 @@ pub(crate) fn read_controller(data: &[u8]) -> ParseResult<BrokerId> {
 }
 
 /// Encodes `/controller_epoch` as a decimal number.
-// RENAME controller_epoch encode_controller_epoch
-pub(crate) fn controller_epoch(epoch: ControllerEpoch) -> Bytes {
+pub(crate) fn encode_controller_epoch(epoch: ControllerEpoch) -> Bytes {
     Bytes::from(epoch.0.to_string())
 }
 
@@ -178,14 +174,12 @@ pub(crate) fn read_controller_epoch(data: &[u8]) -> ParseResult<ControllerEpoch>
 }
 
 /// Encodes `/feature` for a ZooKeeper-mode cluster that has no finalized features.
-// RENAME no_features encode_empty_features
-pub(crate) fn no_features() -> Bytes {
+pub(crate) fn encode_empty_features() -> Bytes {
     json_bytes(&json!({"version": 2, "status": 1, "features": {}}))
 }
 
 /// Encodes `/highwater/commit`.
-// RENAME commit encode_commit
-pub(crate) fn commit(epoch: ControllerEpoch, sequence: u64) -> Bytes {
+pub(crate) fn encode_commit(epoch: ControllerEpoch, sequence: u64) -> Bytes {
     json_bytes(&json!({"version": 1, "controller_epoch": epoch.0, "sequence": sequence}))
 }
 
@@ -205,8 +199,7 @@ pub(crate) fn read_commit(data: &[u8]) -> ParseResult<Option<(ControllerEpoch, u
 
 /// Encodes `/brokers/topics/T` in version 3. `later` lists partitions that are assigned now but
 /// created by a later write.
-// RENAME topic encode_topic
-pub(crate) fn topic(topic: &Topic, later: &[&PartitionRecord]) -> Bytes {
+pub(crate) fn encode_topic(topic: &Topic, later: &[&PartitionRecord]) -> Bytes {
     let mut partitions = Map::new();
     let (mut adding, mut removing) = (Map::new(), Map::new());
     for (index, partition) in topic.partitions.iter() {
@@ -286,8 +279,7 @@ pub(crate) fn read_topic(data: &[u8]) -> ParseResult<(TopicId, Assignments)> {
 }
 
 /// Encodes `/brokers/topics/T/partitions/P/state`.
-// RENAME state encode_state
-pub(crate) fn state(partition: &PartitionRegistration, epoch: ControllerEpoch) -> Bytes {
+pub(crate) fn encode_state(partition: &PartitionRegistration, epoch: ControllerEpoch) -> Bytes {
     let mut state = json!({
         "controller_epoch": epoch.0,
         "leader": partition.leader.0,
@@ -317,7 +309,7 @@ pub(crate) struct PartitionState {
 pub(crate) fn read_state(data: &[u8]) -> ParseResult<PartitionState> {
     let object = parse_versioned(data, 1)?;
     let leader_recovery_state = match object.get("leader_recovery_state") {
-        Some(value) => integer(value, "leader_recovery_state")?,
+        Some(value) => parse_integer(value, "leader_recovery_state")?,
         None => 0,
     };
     Ok(PartitionState {
@@ -331,8 +323,7 @@ pub(crate) fn read_state(data: &[u8]) -> ParseResult<PartitionState> {
 
 /// Encodes `/highwater/topics/T`. The topic ID ties the child znodes to one incarnation of the
 /// topic.
-// RENAME topic_extras encode_topic_extras
-pub(crate) fn topic_extras(topic: TopicId) -> Bytes {
+pub(crate) fn encode_topic_extras(topic: TopicId) -> Bytes {
     json_bytes(&json!({"version": 1, "topic_id": topic.to_string()}))
 }
 
@@ -342,8 +333,7 @@ pub(crate) fn read_topic_extras(data: &[u8]) -> ParseResult<TopicId> {
 
 /// Encodes `/highwater/topics/T/P`, which holds the partition fields that Kafka's `state` znode
 /// lacks.
-// RENAME partition_extras encode_partition_extras
-pub(crate) fn partition_extras(partition: &PartitionRegistration) -> Bytes {
+pub(crate) fn encode_partition_extras(partition: &PartitionRegistration) -> Bytes {
     json_bytes(&json!({
         "version": 1,
         "directories": uuid_strings(&partition.directories),
@@ -370,8 +360,7 @@ pub(crate) fn read_partition_extras(data: &[u8]) -> ParseResult<PartitionExtras>
 }
 
 /// Encodes a configuration znode such as `/config/topics/T`.
-// RENAME config encode_config
-pub(crate) fn config(config: Option<&Config>) -> Bytes {
+pub(crate) fn encode_config(config: Option<&Config>) -> Bytes {
     let keys = config.into_iter().flatten();
     let keys: Map<_, _> = keys
         .map(|(key, value)| (key.to_string(), json!(&**value)))
@@ -402,8 +391,7 @@ pub(crate) fn read_config(data: &[u8]) -> ParseResult<Config> {
 }
 
 /// Encodes `/latest_producer_id_block`.
-// RENAME producer_ids encode_producer_ids
-pub(crate) fn producer_ids(broker: i32, first: i64, next: i64) -> Bytes {
+pub(crate) fn encode_producer_ids(broker: i32, first: i64, next: i64) -> Bytes {
     json_bytes(&json!({
         "version": 1,
         "broker": broker,
@@ -428,8 +416,7 @@ pub(crate) fn read_producer_ids(data: &[u8]) -> ParseResult<Option<i64>> {
 }
 
 /// Encodes `/highwater/producer_ids`.
-// RENAME next_producer_id encode_next_producer_id
-pub(crate) fn next_producer_id(next: i64) -> Bytes {
+pub(crate) fn encode_next_producer_id(next: i64) -> Bytes {
     json_bytes(&json!({"version": 1, "next_producer_id": next}))
 }
 
@@ -438,8 +425,7 @@ pub(crate) fn read_next_producer_id(data: &[u8]) -> ParseResult<i64> {
 }
 
 /// Encodes `/highwater/features`.
-// RENAME features encode_features
-pub(crate) fn features(levels: &BTreeMap<Arc<str>, i16>) -> Bytes {
+pub(crate) fn encode_features(levels: &BTreeMap<Arc<str>, i16>) -> Bytes {
     let levels: Map<_, _> = levels
         .iter()
         .map(|(name, level)| (name.to_string(), json!(level)))
@@ -458,13 +444,12 @@ pub(crate) fn read_features(data: &[u8]) -> ParseResult<BTreeMap<String, i16>> {
         .ok_or_else(|| format!("\"features\" is {}, not an object", json_type_name(value)))?;
     entries
         .iter()
-        .map(|(name, level)| Ok((name.clone(), integer(level, name)?)))
+        .map(|(name, level)| Ok((name.clone(), parse_integer(level, name)?)))
         .collect()
 }
 
 /// Encodes a znode under `/highwater/security`: the record's metadata log encoding, in hexadecimal.
-// RENAME record encode_record
-pub(crate) fn record(record: &Record) -> Result<Bytes, String> {
+pub(crate) fn encode_record(record: &Record) -> Result<Bytes, String> {
     let encoded = record.encode().map_err(|error| error.to_string())?;
     let digits: String = encoded.iter().map(|byte| format!("{byte:02x}")).collect();
     Ok(json_bytes(

@@ -124,8 +124,8 @@ impl Entity {
         security: &SecurityAndQuotas,
         before: &Config,
     ) -> ParseResult<Config> {
-        let is_ours = |key: &str| is_quota(key) || scram_hash_for_key(key).is_some();
-        let others = before.iter().filter(|(key, _)| !is_ours(key));
+        let is_managed = |key: &str| is_quota(key) || scram_hash_for_key(key).is_some();
+        let others = before.iter().filter(|(key, _)| !is_managed(key));
         let others = others.map(|(key, value)| (key.clone(), value.clone()));
         let mut config: Config = others.collect();
         if let Some(user) = self.named_user() {
@@ -138,10 +138,10 @@ impl Entity {
             }
         }
         for (key, value) in self.quotas(security) {
-            let Some((_, is_whole)) = QUOTAS.iter().find(|(name, _)| *name == &**key) else {
+            let Some((_, is_integer)) = QUOTAS.iter().find(|(name, _)| *name == &**key) else {
                 return Err(format!("ZooKeeper has no place for the quota {key}."));
             };
-            config.insert(key.clone(), format_quota(value, *is_whole).into());
+            config.insert(key.clone(), format_quota(value, *is_integer).into());
         }
         Ok(config)
     }
@@ -165,18 +165,18 @@ impl Entity {
         let mut records = Vec::new();
         if let Some(user) = self.named_user() {
             for hash in HASHES {
-                let known = security
+                let current = security
                     .scram_credentials
                     .get(&(user.clone(), hash.number()));
-                let found = match config.get(Mechanism::Scram(hash).name()) {
+                let stored = match config.get(Mechanism::Scram(hash).name()) {
                     Some(text) => Some(read_credential(user, hash, text)?),
                     None => None,
                 };
-                match found {
-                    Some(found) if known.is_none_or(|known| **known != found) => {
-                        records.push(found.into());
+                match stored {
+                    Some(stored) if current.is_none_or(|current| **current != stored) => {
+                        records.push(stored.into());
                     }
-                    None if known.is_some() => {
+                    None if current.is_some() => {
                         let (name, mechanism) = ((&**user).into(), hash.number());
                         let removal = RemoveUserScramCredentialRecord { name, mechanism };
                         records.push(removal.into());
@@ -186,14 +186,16 @@ impl Entity {
             }
         }
         for (key, _) in QUOTAS {
-            let known = self.quotas(security).find(|(known, _)| &***known == key);
-            let known = known.map(|(_, value)| value);
-            let found = match config.get(key) {
+            let current = self
+                .quotas(security)
+                .find(|(current, _)| &***current == key);
+            let current = current.map(|(_, value)| value);
+            let stored = match config.get(key) {
                 Some(text) => Some(read_quota(key, text)?),
                 None => None,
             };
-            if found != known {
-                records.push(self.quota_record(key, found).into());
+            if stored != current {
+                records.push(self.quota_record(key, stored).into());
             }
         }
         Ok(records)
@@ -219,13 +221,13 @@ fn is_quota(key: &str) -> bool {
 }
 
 fn scram_hash_for_key(key: &str) -> Option<Hash> {
-    let is_it = |hash: &Hash| Mechanism::Scram(*hash).name() == key;
-    HASHES.into_iter().find(is_it)
+    let matches_key = |hash: &Hash| Mechanism::Scram(*hash).name() == key;
+    HASHES.into_iter().find(matches_key)
 }
 
 /// Formats a quota so that Kafka can parse it as a Java `Long` or `Double`.
-fn format_quota(value: f64, is_whole: bool) -> String {
-    match is_whole {
+fn format_quota(value: f64, is_integer: bool) -> String {
+    match is_integer {
         // The cast saturates at the largest value that Kafka can parse.
         true => (value.round() as i64).to_string(),
         false => format!("{value:?}"),
@@ -260,8 +262,8 @@ fn read_credential(user: &str, hash: Hash, text: &str) -> ParseResult<UserScramC
     let mechanism = Mechanism::Scram(hash);
     let field = |name: &str| {
         let mut fields = text.split(',').filter_map(|field| field.split_once('='));
-        let found = fields.find(|(key, _)| *key == name);
-        found
+        let stored = fields.find(|(key, _)| *key == name);
+        stored
             .map(|(_, value)| value)
             .ok_or_else(|| format!("the credentials for {mechanism} have no \"{name}\""))
     };
@@ -285,8 +287,3 @@ fn read_credential(user: &str, hash: Hash, text: &str) -> ParseResult<UserScramC
         iterations,
     })
 }
-// RENAME all is_ours is_managed
-// RENAME all is_whole is_integer
-// RENAME all known current
-// RENAME all found stored
-// RENAME all is_it matches_key

@@ -74,11 +74,9 @@ pub(crate) const INITIAL_ZNODES: [&str; 28] = [
 ];
 
 /// Paths that Kafka leaves writable by anyone, because old consumers create znodes under them.
-// RENAME OPEN WORLD_WRITABLE_PATHS
-const OPEN: [&str; 1] = ["/consumers"];
+const WORLD_WRITABLE_PATHS: [&str; 1] = ["/consumers"];
 /// Paths that may contain credentials, keys or broker passwords.
-// RENAME SECRET SECRET_PATHS
-const SECRET: [&str; 4] = [
+const SECRET_PATHS: [&str; 4] = [
     USER_CONFIGS,
     BROKER_CONFIGS,
     "/delegation_token/tokens",
@@ -93,8 +91,8 @@ pub fn secure_access(chroot: &str) -> AclPolicy {
         paths.collect()
     };
     AclPolicy::Secure {
-        open: below(&OPEN),
-        secret: below(&SECRET),
+        open: below(&WORLD_WRITABLE_PATHS),
+        secret: below(&SECRET_PATHS),
     }
 }
 
@@ -184,21 +182,21 @@ pub(crate) fn config_parents() -> impl Iterator<Item = &'static str> {
 }
 
 pub(crate) fn config(resource: &ConfigResource) -> Option<String> {
-    let folder = config_parent(resource.resource_type)?;
+    let parent = config_parent(resource.resource_type)?;
     let name = if resource.name.is_empty() {
         DEFAULT_ENTITY.to_owned()
     } else {
         escape(&resource.name)
     };
-    Some(format!("{folder}/{name}"))
+    Some(format!("{parent}/{name}"))
 }
 
 /// Returns the resource that a znode configures, or `None` if `path` is not a configuration znode.
 pub(crate) fn parse_config_path(path: &str) -> Option<ConfigResource> {
-    let (folder, name) = path.rsplit_once('/')?;
+    let (parent, name) = path.rsplit_once('/')?;
     let kind = CONFIG_KINDS
         .into_iter()
-        .find(|kind| config_parent(*kind) == Some(folder))?;
+        .find(|kind| config_parent(*kind) == Some(parent))?;
     let name = if name == DEFAULT_ENTITY {
         String::new()
     } else {
@@ -301,12 +299,12 @@ mod tests {
             assert_eq!(unescape(&escaped), name);
             assert_eq!(unescape(&sanitize(name)), name);
         }
-        let kafkas = [
+        let kafka_encodings = [
             (".a", ".a"),
             ("..", "%2E."),
             ("CN=a b,O=*", "CN%3Da%20b%2CO%3D%2A"),
         ];
-        for (name, sanitized) in kafkas {
+        for (name, sanitized) in kafka_encodings {
             assert_eq!(sanitize(name), sanitized);
         }
         assert_eq!(escape("my.topic-1_x"), "my.topic-1_x");
@@ -330,5 +328,3 @@ mod tests {
         );
     }
 }
-// RENAME all folder parent
-// RENAME all kafkas kafka_encodings

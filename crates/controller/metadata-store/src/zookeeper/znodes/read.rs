@@ -66,11 +66,11 @@ pub(crate) fn read_scope(path: &str) -> ReadScope {
 }
 
 fn children<'a>(
-    picture: &'a ZnodeCache,
+    cache: &'a ZnodeCache,
     parent: &str,
 ) -> impl Iterator<Item = (&'a str, &'a str, &'a (Bytes, Stat))> {
     let prefix = format!("{parent}/");
-    let from = picture.range(prefix.clone()..);
+    let from = cache.range(prefix.clone()..);
     from.take_while({
         let prefix = prefix.clone();
         move |(path, _)| path.starts_with(&prefix)
@@ -82,8 +82,8 @@ fn children<'a>(
 }
 
 /// Returns whether a topic exists and is not marked for deletion.
-fn has_topic(picture: &ZnodeCache, name: &str) -> bool {
-    picture.contains_key(&paths::topic(name)) && !picture.contains_key(&paths::deletion(name))
+fn has_topic(cache: &ZnodeCache, name: &str) -> bool {
+    cache.contains_key(&paths::topic(name)) && !cache.contains_key(&paths::deletion(name))
 }
 
 fn parse_broker_id(path: &str, name: &str) -> Result<BrokerId, MalformedZnode> {
@@ -98,10 +98,10 @@ fn parse_broker_id(path: &str, name: &str) -> Result<BrokerId, MalformedZnode> {
 ///
 /// Fails with the first malformed znode.
 pub(crate) fn read_records(
-    picture: &ZnodeCache,
+    cache: &ZnodeCache,
     epoch: ControllerEpoch,
 ) -> Result<Vec<Record>, MalformedZnode> {
-    let (records, malformed) = read_records_lenient(picture, epoch);
+    let (records, malformed) = read_records_lenient(cache, epoch);
     match malformed.into_iter().next() {
         Some(first) => Err(first),
         None => Ok(MetadataVersion::LATEST.restrict_all(records)),
@@ -110,54 +110,54 @@ pub(crate) fn read_records(
 
 /// Like [`read_records`], but skips malformed znodes and returns all of them alongside the records.
 pub(crate) fn read_records_lenient(
-    picture: &ZnodeCache,
+    cache: &ZnodeCache,
     epoch: ControllerEpoch,
 ) -> (Vec<Record>, Vec<MalformedZnode>) {
-    let mut reading = TreeReader {
-        cache: picture,
+    let mut reader = TreeReader {
+        cache,
         epoch,
         unfenced_brokers: BTreeSet::new(),
         records: Vec::new(),
         malformed: Vec::new(),
     };
-    let read = reading.read_features();
-    reading.ok_or_collect(read);
-    for (path, name, (data, _)) in children(picture, paths::BROKERS) {
+    let read = reader.read_features();
+    reader.ok_or_collect(read);
+    for (path, name, (data, _)) in children(cache, paths::BROKERS) {
         let read = parse_broker_id(path, name)
             .and_then(|broker| with_path(path, registrations::read_broker(broker, data)));
-        if let Some(registration) = reading.ok_or_collect(read) {
+        if let Some(registration) = reader.ok_or_collect(read) {
             if !registration.fenced {
-                reading.unfenced_brokers.insert(registration.id);
+                reader.unfenced_brokers.insert(registration.id);
             }
-            reading.records.push(registration.to_record().into());
+            reader.records.push(registration.to_record().into());
         }
     }
-    for (path, name, (data, _)) in children(picture, paths::CONTROLLERS) {
+    for (path, name, (data, _)) in children(cache, paths::CONTROLLERS) {
         let read = parse_broker_id(path, name).and_then(|controller| {
             let read = registrations::read_controller_registration(controller, data);
             with_path(path, read)
         });
-        if let Some(registration) = reading.ok_or_collect(read) {
-            reading.records.push(registration.to_record().into());
+        if let Some(registration) = reader.ok_or_collect(read) {
+            reader.records.push(registration.to_record().into());
         }
     }
-    for (path, name, (data, _)) in children(picture, paths::TOPICS) {
-        if has_topic(picture, name) {
-            let read = reading.read_topic(path, name, data);
-            reading.ok_or_collect(read);
+    for (path, name, (data, _)) in children(cache, paths::TOPICS) {
+        if has_topic(cache, name) {
+            let read = reader.read_topic(path, name, data);
+            reader.ok_or_collect(read);
         }
     }
-    reading.read_configs();
-    let read = reading.read_producer_ids();
-    reading.ok_or_collect(read);
-    reading.read_shared();
+    reader.read_configs();
+    let read = reader.read_producer_ids();
+    reader.ok_or_collect(read);
+    reader.read_shared();
     // An earlier release also stored ACLs, users and quotas here. These entries are newer than
     // those in Kafka's znodes.
-    for (path, _, (data, _)) in children(picture, paths::SECURITY) {
-        let read = reading.ok_or_collect(with_path(path, content::read_record(data)));
-        reading.records.extend(read);
+    for (path, _, (data, _)) in children(cache, paths::SECURITY) {
+        let read = reader.ok_or_collect(with_path(path, content::read_record(data)));
+        reader.records.extend(read);
     }
-    (reading.records, reading.malformed)
+    (reader.records, reader.malformed)
 }
 
 /// Accumulates records and errors while the cached znodes are read.
@@ -176,17 +176,20 @@ impl TreeReader<'_> {
 
     fn read_producer_ids(&mut self) -> Result<(), MalformedZnode> {
         let path = paths::PRODUCER_IDS;
-        let given = match self.cache.get(path) {
+        let kafka_next_id = match self.cache.get(path) {
             Some((data, _)) => with_path(path, content::read_producer_ids(data))?,
             None => None,
         };
-        let own = paths::NEXT_PRODUCER_ID;
-        let known = match self.cache.get(own) {
-            Some((data, _)) => Some(with_path(own, content::read_next_producer_id(data))?),
+        let backup_path = paths::NEXT_PRODUCER_ID;
+        let backup_next_id = match self.cache.get(backup_path) {
+            Some((data, _)) => Some(with_path(
+                backup_path,
+                content::read_next_producer_id(data),
+            )?),
             None => None,
         };
         // Use the higher of the two values, so that no ID is allocated twice.
-        if let Some(next_producer_id) = given.max(known) {
+        if let Some(next_producer_id) = kafka_next_id.max(backup_next_id) {
             let record = ProducerIdsRecord {
                 broker_id: -1,
                 broker_epoch: -1,
@@ -222,7 +225,7 @@ impl TreeReader<'_> {
         };
         self.records.push(record.into());
         let extras_path = paths::topic_extras(name);
-        let extras_are_its_own = match self.cache.get(&extras_path) {
+        let extras_match_topic = match self.cache.get(&extras_path) {
             Some((data, _)) => {
                 with_path(&extras_path, content::read_topic_extras(data))? == topic_id
             }
@@ -230,7 +233,7 @@ impl TreeReader<'_> {
         };
         for (index, assignment) in assignments {
             let index = PartitionIndex(index);
-            let read = self.read_partition(name, topic_id, index, assignment, extras_are_its_own);
+            let read = self.read_partition(name, topic_id, index, assignment, extras_match_topic);
             if let Some(record) = self.ok_or_collect(read) {
                 self.records.push(record.into());
             }
@@ -244,7 +247,7 @@ impl TreeReader<'_> {
         topic_id: TopicId,
         index: PartitionIndex,
         assignment: Assignment,
-        extras_are_its_own: bool,
+        extras_match_topic: bool,
     ) -> Result<PartitionRecord, MalformedZnode> {
         if let Some(reason) = assignment_error(&assignment.replicas) {
             let path = paths::topic(name);
@@ -252,8 +255,8 @@ impl TreeReader<'_> {
             return Err(MalformedZnode { path, reason });
         }
         let extras_path = paths::partition_extras(name, index);
-        let found = self.cache.get(&extras_path);
-        let extras = match found.filter(|_| extras_are_its_own) {
+        let cached = self.cache.get(&extras_path);
+        let extras = match cached.filter(|_| extras_match_topic) {
             Some((data, _)) => with_path(&extras_path, content::read_partition_extras(data))?,
             None => PartitionExtras::default(),
         };
@@ -308,19 +311,19 @@ impl TreeReader<'_> {
 
     /// Reads ACLs, users and quotas.
     fn read_shared(&mut self) {
-        let nothing = SecurityAndQuotas::default();
+        let empty = SecurityAndQuotas::default();
         let mut ids = AclIdGenerator::new(self.epoch);
         let shared = SharedZnodes::from_cache(self.cache);
         for (path, node) in shared.iter() {
-            let read = shared::reconcile_znode(path, &node.data, &nothing, &mut ids);
+            let read = shared::reconcile_znode(path, &node.data, &empty, &mut ids);
             let records = self.ok_or_collect(read).unwrap_or_default();
             self.records.extend(records);
         }
     }
 
     fn read_configs(&mut self) {
-        for folder in paths::config_parents() {
-            for (path, _, (data, _)) in children(self.cache, folder) {
+        for parent in paths::config_parents() {
+            for (path, _, (data, _)) in children(self.cache, parent) {
                 let Some(resource) = paths::parse_config_path(path) else {
                     continue;
                 };
@@ -346,11 +349,11 @@ impl TreeReader<'_> {
 
 /// Returns an error message if the replica list is invalid.
 fn assignment_error(replicas: &[BrokerId]) -> Option<String> {
-    let different: BTreeSet<_> = replicas.iter().collect();
-    match (replicas.is_empty(), different.len() == replicas.len()) {
+    let distinct: BTreeSet<_> = replicas.iter().collect();
+    match (replicas.is_empty(), distinct.len() == replicas.len()) {
         (true, _) => Some("it has no replicas".to_owned()),
         (false, false) => Some("it names a broker twice".to_owned()),
-        (false, true) => different
+        (false, true) => distinct
             .into_iter()
             .find(|id| id.0 < 0)
             .map(|id| format!("{id} is not a broker id")),
@@ -360,22 +363,22 @@ fn assignment_error(replicas: &[BrokerId]) -> Option<String> {
 /// Returns an error message if the leader or an ISR member is not a replica, and so has none of the
 /// records.
 fn non_replica_error(state: &content::PartitionState, replicas: &[BrokerId]) -> Option<String> {
-    let is_stranger = |id: &BrokerId| !replicas.contains(id);
+    let is_non_replica = |id: &BrokerId| !replicas.contains(id);
     let numbers = |ids: &[BrokerId]| {
         let ids: Vec<_> = ids.iter().map(BrokerId::to_string).collect();
         ids.join(", ")
     };
     let assigned = numbers(replicas);
     let leader = state.leader;
-    if let Some(stranger) = state.in_sync.iter().find(|id| is_stranger(id)) {
+    if let Some(non_replica) = state.in_sync.iter().find(|id| is_non_replica(id)) {
         let in_sync = numbers(&state.in_sync);
         return Some(format!(
-            "\"isr\" is [{in_sync}] and names broker {stranger}, which is not a replica: write \
+            "\"isr\" is [{in_sync}] and names broker {non_replica}, which is not a replica: write \
              only brokers of [{assigned}] there, the replicas in the topic's znode"
         ));
     }
-    let is_wrong = leader.0 >= 0 && is_stranger(&leader);
-    is_wrong.then(|| {
+    let is_invalid = leader.0 >= 0 && is_non_replica(&leader);
+    is_invalid.then(|| {
         format!(
             "\"leader\" is broker {leader}, which is not a replica: write one of [{assigned}] \
              there, the replicas in the topic's znode, or -1"
@@ -395,12 +398,12 @@ fn partition_record(
     let unless_empty = |ids: Vec<BrokerId>| (!ids.is_empty()).then(|| numbers(ids));
     // A tool may have changed only the assignment. Brokers that are no longer replicas have no
     // records and must not be eligible.
-    let of_replicas = |mut ids: Vec<BrokerId>| {
+    let retain_replicas = |mut ids: Vec<BrokerId>| {
         ids.retain(|id| assignment.replicas.contains(id));
         ids
     };
-    let eligible_leaders = of_replicas(extras.eligible_leaders);
-    let last_known = of_replicas(extras.last_known_eligible_leaders);
+    let eligible_leaders = retain_replicas(extras.eligible_leaders);
+    let last_known = retain_replicas(extras.last_known_eligible_leaders);
     let directories = if extras.directories.len() == assignment.replicas.len() {
         extras.directories
     } else {
@@ -422,17 +425,3 @@ fn partition_record(
         last_known_elr: unless_empty(last_known),
     }
 }
-// RENAME all picture cache
-// RENAME all reading reader
-// RENAME all given kafka_next_id
-// RENAME all own backup_path
-// RENAME all known backup_next_id
-// RENAME all extras_are_its_own extras_match_topic
-// RENAME all found cached
-// RENAME all nothing empty
-// RENAME all folder parent
-// RENAME all different distinct
-// RENAME all is_stranger is_non_replica
-// RENAME all stranger non_replica
-// RENAME all is_wrong is_invalid
-// RENAME all of_replicas retain_replicas

@@ -12,8 +12,8 @@ use types::{BrokerEpoch, BrokerId, Offset};
 
 use super::super::import::NO_INCARNATION_ID;
 use super::content::{
-    ParseResult, bool_field, field, integer, integer_field, json_bytes, list, parse_uuid,
-    parse_versioned, string_field, uuid_list_field, uuid_strings,
+    ParseResult, bool_field, field, integer_field, json_bytes, parse_integer, parse_list,
+    parse_uuid, parse_versioned, string_field, uuid_list_field, uuid_strings,
 };
 
 fn endpoints(endpoints: &[Endpoint]) -> Value {
@@ -38,7 +38,7 @@ fn read_endpoints(value: &Value) -> ParseResult<Vec<Endpoint>> {
             security_protocol: SecurityProtocol(integer_field(endpoint, "security_protocol")?),
         })
     };
-    list(value, "endpoints")?.iter().map(read).collect()
+    parse_list(value, "endpoints")?.iter().map(read).collect()
 }
 
 fn feature_ranges(features: &BTreeMap<Arc<str>, FeatureRange>) -> Value {
@@ -51,12 +51,12 @@ fn feature_ranges(features: &BTreeMap<Arc<str>, FeatureRange>) -> Value {
 fn read_feature_ranges(value: &Value) -> ParseResult<BTreeMap<Arc<str>, FeatureRange>> {
     let entries = value.as_object().ok_or("\"features\" is not an object")?;
     let read = |(name, value): (&String, &Value)| -> ParseResult<(Arc<str>, FeatureRange)> {
-        let [min, max] = list(value, name)?.as_slice() else {
+        let [min, max] = parse_list(value, name)?.as_slice() else {
             return Err(format!("the levels of {name} are not two numbers"));
         };
         let range = FeatureRange {
-            min: integer(min, name)?,
-            max: integer(max, name)?,
+            min: parse_integer(min, name)?,
+            max: parse_integer(max, name)?,
         };
         Ok((name.as_str().into(), range))
     };
@@ -64,8 +64,7 @@ fn read_feature_ranges(value: &Value) -> ParseResult<BTreeMap<Arc<str>, FeatureR
 }
 
 /// Encodes `/highwater/brokers/N`, the registration that outlives a broker's session.
-// RENAME broker encode_broker
-pub(crate) fn broker(broker: &BrokerRegistration) -> Bytes {
+pub(crate) fn encode_broker(broker: &BrokerRegistration) -> Bytes {
     json_bytes(&json!({
         "version": 1,
         "epoch": broker.epoch.0,
@@ -83,7 +82,7 @@ pub(crate) fn broker(broker: &BrokerRegistration) -> Bytes {
 /// Encodes a placeholder registration for a broker that last ran Kafka. After a clean shutdown,
 /// that broker reports this placeholder's epoch as its previous one.
 pub(crate) fn kafka_placeholder(id: BrokerId) -> Bytes {
-    broker(&BrokerRegistration {
+    encode_broker(&BrokerRegistration {
         id,
         epoch: BrokerEpoch::NOT_NUMBERED,
         incarnation_id: NO_INCARNATION_ID,
@@ -121,8 +120,7 @@ pub(crate) fn read_broker(broker: BrokerId, data: &[u8]) -> ParseResult<BrokerRe
 }
 
 /// Encodes `/highwater/controllers/N`.
-// RENAME controller_registration encode_controller_registration
-pub(crate) fn controller_registration(controller: &ControllerRegistration) -> Bytes {
+pub(crate) fn encode_controller_registration(controller: &ControllerRegistration) -> Bytes {
     json_bytes(&json!({
         "version": 1,
         "incarnation_id": controller.incarnation_id.to_string(),
@@ -154,8 +152,7 @@ pub struct BrokerAddress {
 }
 
 /// Encodes `/brokers/ids/N` in version 5.
-// RENAME broker_address encode_broker_address
-pub(crate) fn broker_address(address: &BrokerAddress, now_ms: i64) -> Bytes {
+pub(crate) fn encode_broker_address(address: &BrokerAddress, now_ms: i64) -> Bytes {
     let protocol = |protocol: SecurityProtocol| match protocol {
         SecurityProtocol::SSL => "SSL",
         SecurityProtocol::SASL_PLAINTEXT => "SASL_PLAINTEXT",
@@ -222,7 +219,7 @@ pub(crate) fn read_broker_address(data: &[u8]) -> ParseResult<BrokerAddress> {
             security_protocol,
         })
     };
-    let endpoints = list(field(&object, "endpoints")?, "endpoints")?.iter();
+    let endpoints = parse_list(field(&object, "endpoints")?, "endpoints")?.iter();
     Ok(BrokerAddress {
         endpoints: endpoints.map(read).collect::<ParseResult<_>>()?,
         rack: object

@@ -25,8 +25,7 @@ const ACLS_BYTES_MAX: usize = 900_000;
 
 /// The resource pattern or quota entity that a shared znode describes.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-// RENAME Subject ZnodeSubject
-pub(crate) enum Subject {
+pub(crate) enum ZnodeSubject {
     /// The ACLs of one resource pattern.
     Pattern(ResourcePattern),
     /// The credentials and quotas of one entity.
@@ -82,9 +81,9 @@ pub(crate) fn is_shared(path: &str) -> bool {
 }
 
 impl SharedZnodes {
-    pub(crate) fn from_cache(picture: &ZnodeCache) -> Self {
+    pub(crate) fn from_cache(cache: &ZnodeCache) -> Self {
         let below = paths::SHARED.into_iter().flat_map(|root| {
-            let from = picture.range(format!("{root}/")..);
+            let from = cache.range(format!("{root}/")..);
             from.take_while(move |(path, _)| is_below(path, root))
         });
         let nodes = below.map(|(path, (data, stat))| {
@@ -125,7 +124,7 @@ impl SharedZnodes {
     }
 }
 
-impl Subject {
+impl ZnodeSubject {
     /// Parses the subject from a znode path. Returns `None` for an intermediate znode.
     pub(crate) fn from_path(path: &str) -> ParseResult<Option<Self>> {
         match Entity::from_path(path) {
@@ -153,22 +152,22 @@ impl Subject {
     fn encode(&self, security: &SecurityAndQuotas, before: &[u8]) -> ParseResult<Option<Bytes>> {
         match self {
             Self::Pattern(pattern) => {
-                let known = acls::decode(before)?;
+                let existing = acls::decode(before)?;
                 let entries = pattern.entries(&security.access_control)?.into_iter();
                 let entries: BTreeSet<_> = entries.map(|(entry, _)| entry).collect();
-                Ok(match (entries.is_empty(), entries == known) {
+                Ok(match (entries.is_empty(), entries == existing) {
                     (true, _) => None,
                     (false, true) => Some(Bytes::copy_from_slice(before)),
                     (false, false) => Some(acls::encode(&entries)),
                 })
             }
             Self::Entity(entity) => {
-                let known = content::read_config(before)?;
-                let config = entity.config(security, &known)?;
-                Ok(match (config.is_empty(), config == known) {
+                let existing = content::read_config(before)?;
+                let config = entity.config(security, &existing)?;
+                Ok(match (config.is_empty(), config == existing) {
                     (true, _) => None,
                     (false, true) => Some(Bytes::copy_from_slice(before)),
-                    (false, false) => Some(content::config(Some(&config))),
+                    (false, false) => Some(content::encode_config(Some(&config))),
                 })
             }
         }
@@ -187,15 +186,15 @@ impl Subject {
                 return entity.reconcile(&content::read_config(data)?, security);
             }
         };
-        let mut found = acls::decode(data)?;
+        let mut stored = acls::decode(data)?;
         let mut records = Vec::new();
         for (entry, id) in pattern.entries(&security.access_control)? {
-            if !found.remove(&entry) {
+            if !stored.remove(&entry) {
                 let removal = RemoveAccessControlEntryRecord { id };
                 records.push(removal.into());
             }
         }
-        let added = found.into_iter();
+        let added = stored.into_iter();
         records.extend(added.map(|entry| pattern.to_record(entry, ids.next()).into()));
         Ok(records)
     }
@@ -209,7 +208,7 @@ pub(crate) fn reconcile_znode(
     security: &SecurityAndQuotas,
     ids: &mut AclIdGenerator,
 ) -> Result<Vec<Record>, MalformedZnode> {
-    let mut read = || match Subject::from_path(path)? {
+    let mut read = || match ZnodeSubject::from_path(path)? {
         Some(subject) => subject.reconcile(data, security, ids),
         None => Ok(Vec::new()),
     };
@@ -221,22 +220,22 @@ pub(crate) fn reconcile_znode(
 pub(crate) fn affected_subjects(
     records: &[Record],
     before: &Image,
-) -> ParseResult<BTreeSet<Subject>> {
-    let known = &before.security_and_quotas().access_control_entries;
+) -> ParseResult<BTreeSet<ZnodeSubject>> {
+    let existing = &before.security_and_quotas().access_control_entries;
     let mut created = BTreeMap::new();
     let mut subjects = BTreeSet::new();
     for record in records {
         let entity = match record {
             Record::AccessControlEntry(entry) => {
-                subjects.insert(Subject::Pattern(ResourcePattern::from_record(entry)?));
+                subjects.insert(ZnodeSubject::Pattern(ResourcePattern::from_record(entry)?));
                 created.insert(entry.id, entry);
                 continue;
             }
             Record::RemoveAccessControlEntry(removal) => {
-                let known = known.get(&removal.id).map(|entry| &**entry);
-                let entry = created.get(&removal.id).copied().or(known);
+                let existing = existing.get(&removal.id).map(|entry| &**entry);
+                let entry = created.get(&removal.id).copied().or(existing);
                 if let Some(entry) = entry {
-                    subjects.insert(Subject::Pattern(ResourcePattern::from_record(entry)?));
+                    subjects.insert(ZnodeSubject::Pattern(ResourcePattern::from_record(entry)?));
                 }
                 continue;
             }
@@ -245,7 +244,7 @@ pub(crate) fn affected_subjects(
             Record::ClientQuota(quota) => Entity::from_quota_record(quota),
             _ => continue,
         };
-        subjects.insert(Subject::Entity(entity));
+        subjects.insert(ZnodeSubject::Entity(entity));
     }
     Ok(subjects)
 }
@@ -310,10 +309,11 @@ impl<'a> SharedPlan<'a> {
 
     fn has_children(&self, path: &str) -> bool {
         let prefix = format!("{path}/");
-        let made = self.changed.range(prefix.clone()..);
-        let mut made = made.take_while(|(path, _)| path.starts_with(&prefix));
-        let mut known = self.shared.descendants(path);
-        made.any(|(_, node)| node.is_some()) || known.any(|path| self.get(path).is_some())
+        let changed_below = self.changed.range(prefix.clone()..);
+        let mut changed_below = changed_below.take_while(|(path, _)| path.starts_with(&prefix));
+        let mut existing = self.shared.descendants(path);
+        changed_below.any(|(_, node)| node.is_some())
+            || existing.any(|path| self.get(path).is_some())
     }
 
     fn write(&mut self, path: &str, data: Bytes) {
@@ -369,7 +369,7 @@ impl<'a> SharedPlan<'a> {
     /// Updates a subject's znode to match the image, and adds a notification if it changes.
     pub(super) fn put(
         &mut self,
-        subject: &Subject,
+        subject: &ZnodeSubject,
         security: &SecurityAndQuotas,
     ) -> ParseResult<()> {
         let path = subject.path()?;
@@ -379,16 +379,16 @@ impl<'a> SharedPlan<'a> {
                 .check(&path, node)
                 .map_err(|error| error.to_string())?;
         }
-        let known = before.as_ref().map(|node| &*node.data).unwrap_or_default();
-        match (&before, subject.encode(security, known)?) {
+        let existing = before.as_ref().map(|node| &*node.data).unwrap_or_default();
+        match (&before, subject.encode(security, existing)?) {
             (None, None) => return Ok(()),
             (Some(before), Some(data)) if before.data == data => return Ok(()),
             // The user has no credentials or quotas left, but still has per-client quotas.
             (Some(_), None) if self.has_children(&path) => {
-                if content::read_config(known)?.is_empty() {
+                if content::read_config(existing)?.is_empty() {
                     return Ok(());
                 }
-                self.write(&path, content::config(None));
+                self.write(&path, content::encode_config(None));
             }
             (Some(_), None) => self.delete(&path),
             (_, Some(data)) => {
@@ -397,15 +397,15 @@ impl<'a> SharedPlan<'a> {
             }
         }
         let (path, data) = match subject {
-            Subject::Pattern(pattern) => pattern.notification(),
-            Subject::Entity(_) => Entity::notification(&path),
+            ZnodeSubject::Pattern(pattern) => pattern.notification(),
+            ZnodeSubject::Entity(_) => Entity::notification(&path),
         };
         self.writes.push(Write::CreateSequential { path, data });
         Ok(())
     }
 
-    fn create_parents(&mut self, subject: &Subject, path: &str) {
-        if let Subject::Pattern(pattern) = subject {
+    fn create_parents(&mut self, subject: &ZnodeSubject, path: &str) {
+        if let ZnodeSubject::Pattern(pattern) = subject {
             self.parents.extend(pattern.parent_paths());
             return;
         }
@@ -418,7 +418,3 @@ impl<'a> SharedPlan<'a> {
         }
     }
 }
-// RENAME all picture cache
-// RENAME all known existing
-// RENAME all found stored
-// RENAME all made changed_below

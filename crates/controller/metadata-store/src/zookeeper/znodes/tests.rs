@@ -161,11 +161,11 @@ fn change(id: u128, index: i32) -> PartitionChangeRecord {
 fn non_replicas_are_dropped_from_elr() {
     let mut fixture = Fixture::new();
     fixture.commit(&[topic("t", 1), partition(1, 0, &[1, 2])]);
-    let mut picture = fixture.cache();
-    let left = r#"{"version":1,"directories":[],"eligible_leaders":[7,2],"last_known_eligible_leaders":[7]}"#;
+    let mut cache = fixture.cache();
+    let remaining = r#"{"version":1,"directories":[],"eligible_leaders":[7,2],"last_known_eligible_leaders":[7]}"#;
     let stat = environment::Stat::default();
-    picture.insert("/highwater/topics/t/0".to_owned(), (left.into(), stat));
-    let records = read_records(&picture, EPOCH).expect("it is well formed");
+    cache.insert("/highwater/topics/t/0".to_owned(), (remaining.into(), stat));
+    let records = read_records(&cache, EPOCH).expect("it is well formed");
     let partition = records.iter().find_map(|record| match record {
         Record::Partition(partition) => Some(partition),
         _ => None,
@@ -259,8 +259,8 @@ fn random_records(random: &mut Random, image: &Image, ids: &mut u128) -> Vec<Rec
         |random: &mut Random, below: u64| i32::try_from(random.below(below)).expect("small");
     let topics: Vec<_> = image.topics().iter().cloned().collect();
     let some_topic = (!topics.is_empty()).then(|| {
-        let place = random.below(topics.len() as u64);
-        topics[usize::try_from(place).expect("small")].clone()
+        let position = random.below(topics.len() as u64);
+        topics[usize::try_from(position).expect("small")].clone()
     });
     let broker = number(random, 4);
     match (random.below(12), some_topic) {
@@ -278,7 +278,7 @@ fn random_records(random: &mut Random, image: &Image, ids: &mut u128) -> Vec<Rec
             let partition = topic
                 .partition(types::PartitionIndex(index))
                 .expect("it is there");
-            let mut replicas = [0, 1].map(|place| partition.replicas[place].0);
+            let mut replicas = [0, 1].map(|position| partition.replicas[position].0);
             if random.below(2) == 0 {
                 replicas.reverse();
             }
@@ -431,18 +431,18 @@ fn large_topic_is_marked_for_deletion_then_cleaned_up() {
     .into()]);
     assert_eq!(planned.marked_for_deletion, ["large"]);
     fixture.assert_round_trip();
-    let left: BTreeSet<_> = fixture.tree.paths().into_iter().collect();
-    for writes in topic_cleanup("large", &left).chunks(100) {
+    let remaining: BTreeSet<_> = fixture.tree.paths().into_iter().collect();
+    for writes in topic_cleanup("large", &remaining).chunks(100) {
         fixture.write(writes);
         fixture.assert_round_trip();
     }
-    let left: Vec<_> = fixture
+    let remaining: Vec<_> = fixture
         .tree
         .paths()
         .into_iter()
         .filter(|path| path.contains("large"))
         .collect();
-    assert_eq!(left, Vec::<String>::new());
+    assert_eq!(remaining, Vec::<String>::new());
 }
 
 #[test]
@@ -511,21 +511,21 @@ fn malformed_znode_error_names_its_path() {
     for (path, data, reason) in cases {
         let mut fixture = Fixture::new();
         fixture.commit(&[topic("t", 1), partition(1, 0, &[1])]);
-        let mut picture = fixture.cache();
-        picture.insert(
+        let mut cache = fixture.cache();
+        cache.insert(
             path.to_owned(),
             (data.to_owned().into(), environment::Stat::default()),
         );
-        let error = read_records(&picture, EPOCH).expect_err(path);
+        let error = read_records(&cache, EPOCH).expect_err(path);
         assert_eq!(error.path, path);
         assert!(error.to_string().contains(reason), "{error}");
     }
     let mut fixture = Fixture::new();
     fixture.commit(&[topic("t", 1), partition(1, 0, &[1])]);
-    let mut picture = fixture.cache();
-    picture.remove("/brokers/topics/t/partitions/0/state");
+    let mut cache = fixture.cache();
+    cache.remove("/brokers/topics/t/partitions/0/state");
     assert!(
-        read_records(&picture, EPOCH)
+        read_records(&cache, EPOCH)
             .expect_err("incomplete")
             .reason
             .contains("missing")
@@ -544,14 +544,14 @@ fn producer_ids_are_not_reused_if_kafka_znode_is_lost_or_stale() {
     fixture.commit(&[block(2_000).into()]);
     let path = "/latest_producer_id_block";
     let (newest, _) = fixture.tree.get(path).expect("it is there");
-    let older = content::producer_ids(1, 0, 1_000);
+    let older = content::encode_producer_ids(1, 0, 1_000);
     let next = |data: Option<bytes::Bytes>| {
-        let mut picture = fixture.cache();
-        picture.remove(path);
+        let mut cache = fixture.cache();
+        cache.remove(path);
         if let Some(data) = data {
-            picture.insert(path.to_owned(), (data, environment::Stat::default()));
+            cache.insert(path.to_owned(), (data, environment::Stat::default()));
         }
-        read_records(&picture, EPOCH).expect("readable")
+        read_records(&cache, EPOCH).expect("readable")
     };
     let expected = ProducerIdsRecord {
         broker_id: -1,
@@ -562,7 +562,7 @@ fn producer_ids_are_not_reused_if_kafka_znode_is_lost_or_stale() {
         assert_eq!(next(data), [expected.clone().into()]);
     }
     // Another process has allocated more IDs in the meantime.
-    let more = next(Some(content::producer_ids(2, 2_000, 5_000)));
+    let more = next(Some(content::encode_producer_ids(2, 2_000, 5_000)));
     let expected = ProducerIdsRecord {
         next_producer_id: 5_000,
         ..expected
@@ -574,9 +574,9 @@ fn producer_ids_are_not_reused_if_kafka_znode_is_lost_or_stale() {
 fn tree_without_highwater_znodes_is_readable() {
     let mut fixture = Fixture::new();
     fixture.commit(&[topic("t", 1), partition(1, 0, &[1, 2])]);
-    let mut picture = fixture.cache();
-    picture.retain(|path, _| !path.starts_with("/highwater"));
-    let records = read_records(&picture, EPOCH).expect("readable");
+    let mut cache = fixture.cache();
+    cache.retain(|path, _| !path.starts_with("/highwater"));
+    let records = read_records(&cache, EPOCH).expect("readable");
     assert_eq!(records.len(), 2);
 }
 
@@ -595,9 +595,6 @@ fn broker_address_round_trips() {
         ],
         rack: Some("r".to_owned()),
     };
-    let written = registrations::broker_address(&address, 5);
+    let written = registrations::encode_broker_address(&address, 5);
     assert_eq!(registrations::read_broker_address(&written), Ok(address));
 }
-// RENAME all picture cache
-// RENAME all place position
-// RENAME all left remaining

@@ -125,10 +125,10 @@ pub(crate) struct WritePlan {
 /// Fails if a record cannot be stored in a znode.
 pub(crate) fn plan_writes(
     change: &ImageChange<'_>,
-    known: &ExistingPaths,
+    existing: &ExistingPaths,
 ) -> Result<WritePlan, String> {
     let mut plan = PlanBuilder {
-        existing_paths: known,
+        existing_paths: existing,
         created: BTreeSet::new(),
         removed: BTreeSet::new(),
         writes: Vec::new(),
@@ -149,9 +149,10 @@ pub(crate) fn plan_writes(
     }
     for (&broker, diff) in &change.delta.brokers {
         match &diff.after {
-            Some(registration) => {
-                plan.put(paths::broker(broker), registrations::broker(registration))
-            }
+            Some(registration) => plan.put(
+                paths::broker(broker),
+                registrations::encode_broker(registration),
+            ),
             None => plan.remove(paths::broker(broker)),
         }
     }
@@ -159,7 +160,10 @@ pub(crate) fn plan_writes(
         let path = paths::controller(*controller);
         match change.after.controllers().get(controller) {
             Some(registration) => {
-                plan.put(path, registrations::controller_registration(registration));
+                plan.put(
+                    path,
+                    registrations::encode_controller_registration(registration),
+                );
             }
             None => plan.remove(path),
         }
@@ -173,12 +177,12 @@ pub(crate) fn plan_writes(
         let path = paths::config(resource).ok_or_else(|| {
             format!("the configuration of {resource} cannot be stored in ZooKeeper")
         })?;
-        plan.put(path, content::config(change.after.config(resource)));
+        plan.put(path, content::encode_config(change.after.config(resource)));
     }
     if !change.delta.features.is_empty() {
         plan.put(
             paths::FEATURES.to_owned(),
-            content::features(change.after.features()),
+            content::encode_features(change.after.features()),
         );
     }
     plan.write_producer_ids(change);
@@ -224,12 +228,15 @@ impl PlanBuilder<'_> {
             self.incomplete_topic = Some(topic.id);
         }
         if before.is_none() {
-            self.create(paths::topic(name), content::topic(topic, &later));
+            self.create(paths::topic(name), content::encode_topic(topic, &later));
             self.create(paths::partitions(name), Bytes::new());
-            self.put(paths::topic_extras(name), content::topic_extras(topic.id));
+            self.put(
+                paths::topic_extras(name),
+                content::encode_topic_extras(topic.id),
+            );
             self.put(
                 format!("{}/{name}", paths::TOPIC_CONFIGS),
-                content::config(None),
+                content::encode_config(None),
             );
         } else if change.incomplete_topic != Some(topic.id)
             && diff
@@ -237,18 +244,25 @@ impl PlanBuilder<'_> {
                 .values()
                 .any(|it| assignment_differs(it.before.as_deref(), &it.after))
         {
-            self.set(paths::topic(name), content::topic(topic, &later), None);
+            self.set(
+                paths::topic(name),
+                content::encode_topic(topic, &later),
+                None,
+            );
         }
         for (&index, diff) in &diff.partitions {
             let before = before
                 .and_then(|topic| topic.partition(index))
                 .map(|it| &**it);
             self.write_partition(name, index, before, &diff.after, change.epoch);
-            let extras = content::partition_extras(&diff.after);
-            if before.is_none_or(|before| content::partition_extras(before) != extras) {
+            let extras = content::encode_partition_extras(&diff.after);
+            if before.is_none_or(|before| content::encode_partition_extras(before) != extras) {
                 if !self.exists(&paths::topic_extras(name)) {
                     // The topic was created by Kafka.
-                    self.put(paths::topic_extras(name), content::topic_extras(topic.id));
+                    self.put(
+                        paths::topic_extras(name),
+                        content::encode_topic_extras(topic.id),
+                    );
                 }
                 self.put(paths::partition_extras(name, index), extras);
             }
@@ -263,7 +277,10 @@ impl PlanBuilder<'_> {
         after: &PartitionRegistration,
         epoch: ControllerEpoch,
     ) {
-        let (path, state) = (paths::state(topic, index), content::state(after, epoch));
+        let (path, state) = (
+            paths::state(topic, index),
+            content::encode_state(after, epoch),
+        );
         let mut version = match before {
             Some(before) => before.partition_epoch.0,
             None => {
@@ -312,10 +329,10 @@ impl PlanBuilder<'_> {
         });
         let first = change.before.next_producer_id().0;
         let next = change.after.next_producer_id().0;
-        let data = content::producer_ids(last.unwrap_or(-1), first, next);
+        let data = content::encode_producer_ids(last.unwrap_or(-1), first, next);
         self.put(paths::PRODUCER_IDS.to_owned(), data);
-        let own = content::next_producer_id(next);
-        self.put(paths::NEXT_PRODUCER_ID.to_owned(), own);
+        let backup = content::encode_next_producer_id(next);
+        self.put(paths::NEXT_PRODUCER_ID.to_owned(), backup);
     }
 
     /// Writes delegation tokens, which are stored under `/highwater/security`.
@@ -323,7 +340,7 @@ impl PlanBuilder<'_> {
         for record in records {
             match (paths::token(record), record) {
                 (Some(path), Record::RemoveDelegationToken(_)) => self.remove(path),
-                (Some(path), _) => self.put(path, content::record(record)?),
+                (Some(path), _) => self.put(path, content::encode_record(record)?),
                 (None, _) => {}
             }
         }
@@ -344,12 +361,12 @@ impl From<Vec<Write>> for WritePlan {
 /// release stored them, to Kafka's znodes. `image` already contains them. Each returned plan is
 /// written atomically.
 pub(crate) fn migrate_legacy_security_znodes(
-    picture: &ZnodeCache,
+    cache: &ZnodeCache,
     image: &Image,
     shared: &mut SharedZnodes,
 ) -> Vec<WritePlan> {
     let below = format!("{}/", paths::SECURITY);
-    let old = picture.range(below.clone()..);
+    let old = cache.range(below.clone()..);
     let old: Vec<_> = old
         .take_while(|(path, _)| path.starts_with(&below))
         .filter_map(|(path, (data, _))| Some((path, content::read_record(data).ok()?)))
@@ -388,7 +405,7 @@ pub(crate) fn migrate_legacy_security_znodes(
 /// create. Each inner list is atomic.
 pub(crate) fn missing_partitions(
     image: &Image,
-    picture: &ZnodeCache,
+    cache: &ZnodeCache,
     epoch: ControllerEpoch,
 ) -> Vec<Vec<Write>> {
     let create = |path: String, data: Bytes| Write::Create {
@@ -399,15 +416,15 @@ pub(crate) fn missing_partitions(
     let (mut parents, mut partitions) = (Vec::new(), Vec::new());
     for topic in image.topics().iter() {
         let name = topic.name.as_str();
-        if !picture.contains_key(&paths::partitions(name)) {
+        if !cache.contains_key(&paths::partitions(name)) {
             parents.push(create(paths::partitions(name), Bytes::new()));
         }
         for (&index, partition) in topic.partitions.iter() {
             let state = paths::state(name, index);
-            if !picture.contains_key(&state) {
+            if !cache.contains_key(&state) {
                 partitions.push([
                     create(paths::partition(name, index), Bytes::new()),
-                    create(state, content::state(partition, epoch)),
+                    create(state, content::encode_state(partition, epoch)),
                 ]);
             }
         }
@@ -433,7 +450,7 @@ fn assignment_differs(
 
 /// Returns the deletions for a topic that is marked for deletion: children first, and the marker
 /// last. `known` must include the topic's existing znodes.
-pub(crate) fn topic_cleanup(topic: &str, known: &BTreeSet<String>) -> Vec<Write> {
+pub(crate) fn topic_cleanup(topic: &str, existing: &BTreeSet<String>) -> Vec<Write> {
     let roots = [
         paths::topic(topic),
         paths::topic_extras(topic),
@@ -444,7 +461,7 @@ pub(crate) fn topic_cleanup(topic: &str, known: &BTreeSet<String>) -> Vec<Write>
         let below = format!("{root}/");
         let is_part = |path: &&String| **path == root || path.starts_with(&below);
         // A child sorts after its parent, so reverse order deletes children first.
-        let parts: Vec<_> = known.iter().filter(is_part).collect();
+        let parts: Vec<_> = existing.iter().filter(is_part).collect();
         writes.extend(parts.into_iter().rev().map(|path| Write::Delete {
             path: path.clone(),
             version: None,
@@ -456,6 +473,3 @@ pub(crate) fn topic_cleanup(topic: &str, known: &BTreeSet<String>) -> Vec<Write>
     });
     writes
 }
-// RENAME all known existing
-// RENAME all picture cache
-// RENAME all own backup

@@ -6,7 +6,7 @@ use client::{BrokerReport, Quorum, QuorumReplica};
 use protocol::ErrorCode;
 
 use super::*;
-use crate::cli::cluster::tests::{member, topics};
+use crate::cli::cluster::tests::{registered_broker, topics};
 
 const NOW: i64 = 1_000_000;
 
@@ -44,13 +44,16 @@ fn healthy() -> BrokerReport {
 }
 
 /// A cluster without topics, whose brokers have the ids 4 and above.
-fn status<const N: usize>(reports: [Result<BrokerReport, ClientError>; N]) -> Status {
+fn status<const N: usize>(reports: [Result<BrokerReport, ClientError>; N]) -> ClusterStatus {
     let reports: BrokerReports = (4..).zip(reports).collect();
-    Status {
+    ClusterStatus {
         topics: Vec::new(),
-        tally: PartitionCounts::of(&[], &BTreeMap::new()),
-        members: reports.keys().map(|id| member(*id, false)).collect(),
-        quorum: QuorumStatus::of(&reports, 4),
+        partition_counts: PartitionCounts::from_topics(&[], &BTreeMap::new()),
+        members: reports
+            .keys()
+            .map(|id| registered_broker(*id, false))
+            .collect(),
+        quorum: QuorumStatus::from_reports(&reports, 4),
         reports,
         min_in_sync_error: None,
     }
@@ -68,7 +71,7 @@ fn timeout() -> ClientError {
 }
 
 #[track_caller]
-fn assert_findings(status: &Status, verdict: Verdict, prefixes: &[&str]) {
+fn assert_findings(status: &ClusterStatus, verdict: Verdict, prefixes: &[&str]) {
     let findings = status.findings();
     let lines = findings.lines();
     assert_eq!(findings.verdict(), verdict, "{lines:?}");
@@ -169,15 +172,15 @@ fn unsupported_checks_are_listed_and_do_not_fail() {
         assert!(status.quorum.tolerance_as_text().ends_with("unknown\n"));
     }
     let reports = BrokerReports::from([(4, Ok(report(Err(unsupported))))]);
-    let quorum = QuorumStatus::of(&reports, -1);
+    let quorum = QuorumStatus::from_reports(&reports, -1);
     assert!(matches!(quorum, QuorumStatus::NoController));
 }
 
 #[test]
 fn fenced_brokers_and_degraded_partitions_are_reported() {
     let mut status = status([Ok(healthy())]);
-    status.members.push(member(2, true));
-    status.tally = PartitionCounts::of(&topics(), &BTreeMap::new());
+    status.members.push(registered_broker(2, true));
+    status.partition_counts = PartitionCounts::from_topics(&topics(), &BTreeMap::new());
     let expected = [
         "fenced: broker 2;",
         "1 partition without a leader (`highwater ",

@@ -9,7 +9,7 @@ use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio_rustls::TlsConnector;
 
 use super::digest_md5::{Challenge, DigestError};
-use super::tls::encrypt;
+use super::tls::connect_tls;
 use super::wire::{self, Credentials, ServerMessage};
 use crate::OsEntropy;
 use crate::driver::dialer::{AddressChange, DialedConnection};
@@ -52,7 +52,7 @@ impl Connection {
         } = dialed;
         Ok(match tls {
             Some(connector) => {
-                let stream = encrypt(connector, host, stream).await?;
+                let stream = connect_tls(connector, host, stream).await?;
                 let (reader, writer) = tokio::io::split(stream);
                 Self::from_parts(reader, writer, address_change)
             }
@@ -83,8 +83,8 @@ impl Connection {
         };
         let length = usize::try_from(i32::from_be_bytes(*head)).unwrap_or(usize::MAX);
         if length > FRAME_BYTES_MAX {
-            let why = format!("a frame of {length} bytes: is this a ZooKeeper server?");
-            return Err(io::Error::new(io::ErrorKind::InvalidData, why));
+            let reason = format!("a frame of {length} bytes: is this a ZooKeeper server?");
+            return Err(io::Error::new(io::ErrorKind::InvalidData, reason));
         }
         if self.received.len() < 4 + length {
             return Ok(None);
@@ -129,7 +129,7 @@ impl Connection {
         last_zxid: i64,
     ) -> io::Result<Option<(Credentials, i32)>> {
         let timeout_ms = i32::try_from(timeout.as_millis()).unwrap_or(i32::MAX);
-        self.send(&wire::connect(credentials, timeout_ms, last_zxid))
+        self.send(&wire::encode_connect(credentials, timeout_ms, last_zxid))
             .await?;
         wire::read_connect(self.read_frame().await?).map_err(|error| invalid_data(&error))
     }
@@ -150,29 +150,32 @@ impl Connection {
     /// in flight. `xid` is the ID of the next request.
     pub(super) async fn authenticate(
         &mut self,
-        login: &ZookeeperCredentials,
+        credentials: &ZookeeperCredentials,
         xid: &mut i32,
     ) -> Result<(), ConnectError> {
-        let refused = |error: DigestError| {
-            let user = &login.user;
-            let why = format!(
+        let to_connect_error = |error: DigestError| {
+            let user = &credentials.user;
+            let reason = format!(
                 "ZooKeeper does not accept this node as \"{user}\": {error}. Check \
                  highwater.zookeeper.sasl.username and highwater.zookeeper.sasl.password or the \
                  section Client of the JAAS file, and the section Server of the file that the \
                  servers' java.security.auth.login.config names"
             );
-            ConnectError::Rejected(why)
+            ConnectError::Rejected(reason)
         };
-        let token = self.exchange_token(&[], xid).await?.map_err(refused)?;
-        let challenge = Challenge::read(&token).map_err(refused)?;
+        let token = self
+            .exchange_token(&[], xid)
+            .await?
+            .map_err(to_connect_error)?;
+        let challenge = Challenge::read(&token).map_err(to_connect_error)?;
         let mut nonce = [0; 16];
         OsEntropy.fill(&mut nonce);
-        let answer = challenge.respond(login, &nonce);
+        let proof = challenge.respond(credentials, &nonce);
         let token = self
-            .exchange_token(&answer.token, xid)
+            .exchange_token(&proof.token, xid)
             .await?
-            .map_err(refused)?;
-        answer.check(&token).map_err(refused)
+            .map_err(to_connect_error)?;
+        proof.check(&token).map_err(to_connect_error)
     }
 
     /// Sends a SASL token and waits for the server's token.
@@ -201,7 +204,3 @@ impl Connection {
 pub(super) fn invalid_data(error: &dyn std::fmt::Display) -> io::Error {
     io::Error::new(io::ErrorKind::InvalidData, error.to_string())
 }
-// RENAME all why reason
-// RENAME all refused to_connect_error
-// RENAME all answer proof
-// RENAME all login credentials

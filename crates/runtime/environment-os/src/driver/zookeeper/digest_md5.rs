@@ -49,44 +49,46 @@ pub(super) struct Proof {
 }
 
 impl Challenge {
-    // RENAME local strange unsupported
-    // RENAME local is_known is_md5_sess
     pub(super) fn read(token: &[u8]) -> Result<Self, DigestError> {
         if token.is_empty() {
             return Err(DigestError::Unavailable);
         }
         let text = String::from_utf8_lossy(token);
-        let strange = || DigestError::UnsupportedChallenge(text.chars().take(200).collect());
-        let mut directives = parse_directives(&text).ok_or_else(strange)?;
+        let unsupported = || DigestError::UnsupportedChallenge(text.chars().take(200).collect());
+        let mut directives = parse_directives(&text).ok_or_else(unsupported)?;
         let offers_plain = directives
             .get("qop")
             .is_none_or(|qop| qop.split(',').any(|it| it.trim() == "auth"));
-        let is_known = directives
+        let is_md5_sess = directives
             .get("algorithm")
             .is_some_and(|name| name == "md5-sess");
         match directives.remove("nonce") {
-            Some(nonce) if offers_plain && is_known => Ok(Self {
+            Some(nonce) if offers_plain && is_md5_sess => Ok(Self {
                 realm: directives.remove("realm"),
                 nonce,
             }),
-            _ => Err(strange()),
+            _ => Err(unsupported()),
         }
     }
 
     /// Computes the response. `nonce` must be random and never reused.
-    pub(super) fn respond(&self, login: &ZookeeperCredentials, nonce: &[u8; 16]) -> Proof {
-        self.respond_with(login, &hexadecimal(nonce), DIGEST_URI)
+    pub(super) fn respond(&self, credentials: &ZookeeperCredentials, nonce: &[u8; 16]) -> Proof {
+        self.respond_with(credentials, &to_hex(nonce), DIGEST_URI)
     }
 
-    // RENAME local shown compute_digest
-    fn respond_with(&self, login: &ZookeeperCredentials, client_nonce: &str, uri: &str) -> Proof {
+    fn respond_with(
+        &self,
+        credentials: &ZookeeperCredentials,
+        client_nonce: &str,
+        uri: &str,
+    ) -> Proof {
         let realm = self.realm.as_deref().unwrap_or_default();
         let mut user = Md5::new();
-        for (place, part) in [&login.user, realm, &login.password]
+        for (index, part) in [&credentials.user, realm, &credentials.password]
             .into_iter()
             .enumerate()
         {
-            if place > 0 {
+            if index > 0 {
                 user.update(b":");
             }
             user.update(encode_for_digest(part));
@@ -94,36 +96,36 @@ impl Challenge {
         let mut session = Md5::new();
         session.update(user.finalize());
         session.update(format!(":{}:{client_nonce}", self.nonce));
-        let session = hexadecimal(&session.finalize());
+        let session = to_hex(&session.finalize());
         let nonce = &self.nonce;
-        let shown = |about: &str| {
-            let about = hexadecimal(&Md5::digest(about));
-            let all = format!("{session}:{nonce}:{NONCE_COUNT}:{client_nonce}:auth:{about}");
-            hexadecimal(&Md5::digest(all))
+        let compute_digest = |a2: &str| {
+            let a2 = to_hex(&Md5::digest(a2));
+            let all = format!("{session}:{nonce}:{NONCE_COUNT}:{client_nonce}:auth:{a2}");
+            to_hex(&Md5::digest(all))
         };
-        let response = shown(&format!("AUTHENTICATE:{uri}"));
+        let response = compute_digest(&format!("AUTHENTICATE:{uri}"));
         let realm = self.realm.as_deref().map(quoted);
         let realm = realm.map_or(String::new(), |realm| format!("realm={realm},"));
-        let (name, nonce) = (quoted(&login.user), quoted(nonce));
+        let (name, nonce) = (quoted(&credentials.user), quoted(nonce));
         let token = format!(
             "charset=utf-8,username={name},{realm}nonce={nonce},nc={NONCE_COUNT},cnonce=\"\
              {client_nonce}\",digest-uri=\"{uri}\",response={response},qop=auth"
         );
         Proof {
             token: token.into_bytes(),
-            expected: shown(&format!(":{uri}")),
+            expected: compute_digest(&format!(":{uri}")),
         }
     }
 }
 
 impl Proof {
     /// Verifies the server's final token.
-    // RENAME local shown server_proof
     pub(super) fn check(&self, token: &[u8]) -> Result<(), DigestError> {
         let text = String::from_utf8_lossy(token);
-        let shown = parse_directives(&text).and_then(|mut directives| directives.remove("rspauth"));
-        match shown {
-            Some(shown) if shown == self.expected => Ok(()),
+        let server_proof =
+            parse_directives(&text).and_then(|mut directives| directives.remove("rspauth"));
+        match server_proof {
+            Some(server_proof) if server_proof == self.expected => Ok(()),
             _ => Err(DigestError::InvalidServerProof),
         }
     }
@@ -131,7 +133,7 @@ impl Proof {
 
 /// Parses `name=value,name="value"`, unescaping quoted values.
 fn parse_directives(text: &str) -> Option<BTreeMap<String, String>> {
-    let mut found = BTreeMap::new();
+    let mut directives = BTreeMap::new();
     let mut rest = text.trim_start_matches([',', ' ', '\t', '\r', '\n']);
     while !rest.is_empty() {
         let (name, after) = rest.split_once('=')?;
@@ -153,10 +155,10 @@ fn parse_directives(text: &str) -> Option<BTreeMap<String, String>> {
             value.push_str(plain.trim_end());
             rest = left;
         }
-        found.insert(name.trim().to_ascii_lowercase(), value);
+        directives.insert(name.trim().to_ascii_lowercase(), value);
         rest = rest.trim_start_matches([',', ' ', '\t', '\r', '\n']);
     }
-    Some(found)
+    Some(directives)
 }
 
 fn quoted(text: &str) -> String {
@@ -173,8 +175,7 @@ fn encode_for_digest(text: &str) -> Vec<u8> {
     bytes.unwrap_or_else(|| text.as_bytes().to_vec())
 }
 
-// RENAME hexadecimal to_hex
-fn hexadecimal(bytes: &[u8]) -> String {
+fn to_hex(bytes: &[u8]) -> String {
     bytes.iter().map(|byte| format!("{byte:02x}")).collect()
 }
 
@@ -208,10 +209,9 @@ mod tests {
     }
 
     #[test]
-    // RENAME local strange invalid_challenges
     fn malformed_or_unsupported_challenge_is_rejected() {
         assert_eq!(Challenge::read(b""), Err(DigestError::Unavailable));
-        let strange: [&[u8]; 6] = [
+        let invalid_challenges: [&[u8]; 6] = [
             b"nonce",
             b"nonce=\"",
             b"nonce=\"\\",
@@ -219,7 +219,7 @@ mod tests {
             b"algorithm=md5-sess",
             b"\xff\xfe",
         ];
-        for token in strange {
+        for token in invalid_challenges {
             let read = Challenge::read(token);
             assert!(
                 matches!(read, Err(DigestError::UnsupportedChallenge(_))),
@@ -243,7 +243,3 @@ mod tests {
         assert_eq!(encode_for_digest("\u{20ac}"), "\u{20ac}".as_bytes());
     }
 }
-// RENAME all place index
-// RENAME all found directives
-// RENAME all about a2
-// RENAME all login credentials

@@ -63,7 +63,7 @@ impl ZookeeperHandle {
     /// sent because no session is open.
     fn send(&mut self, id: OperationId, operation: Operation) -> Vec<OperationId> {
         self.out_of_order.insert(id.0, operation);
-        let mut refused = Vec::new();
+        let mut unsent = Vec::new();
         while let Some(operation) = self.out_of_order.remove(&self.next_id) {
             let id = OperationId(self.next_id);
             self.next_id += 1;
@@ -72,10 +72,10 @@ impl ZookeeperHandle {
                 .as_ref()
                 .map(|open| open.commands.send(SessionCommand::Submit(id, operation)));
             if !matches!(sent, Some(Ok(()))) {
-                refused.push(id);
+                unsent.push(id);
             }
         }
-        refused
+        unsent
     }
 }
 
@@ -84,10 +84,10 @@ pub(super) fn handle_request(shared: &Arc<Shared>, node: usize, request: Zookeep
     match request {
         ZookeeperRequest::Open(number, settings) => {
             handle.close();
-            let (wishes, receiver) = mpsc::unbounded_channel();
+            let (sender, receiver) = mpsc::unbounded_channel();
             handle.open = Some(OpenSession {
                 number,
-                commands: wishes,
+                commands: sender,
             });
             let session = Session::new(Arc::clone(shared), node, number, settings, receiver);
             shared.session_opened();
@@ -103,14 +103,14 @@ pub(super) fn handle_request(shared: &Arc<Shared>, node: usize, request: Zookeep
             }
         }
         ZookeeperRequest::Submit(id, operation) => {
-            let refused = handle.send(id, operation);
+            let unsent = handle.send(id, operation);
             drop(handle);
-            if refused.is_empty() {
+            if unsent.is_empty() {
                 return;
             }
             let (shared, runtime) = (Arc::clone(shared), shared.zookeeper_runtime().clone());
             runtime.spawn(async move {
-                for id in refused {
+                for id in unsent {
                     let event = ZookeeperEvent::Done(id, Err(ZookeeperError::Expired));
                     shared.on(node, Event::Zookeeper(event), None);
                 }
@@ -118,5 +118,3 @@ pub(super) fn handle_request(shared: &Arc<Shared>, node: usize, request: Zookeep
         }
     }
 }
-// RENAME all refused unsent
-// RENAME all wishes sender

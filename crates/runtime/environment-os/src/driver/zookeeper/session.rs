@@ -22,7 +22,7 @@ use types::Instant;
 
 use super::SessionCommand;
 use super::connection::{ConnectError, Connection, invalid_data};
-use super::tls::connector;
+use super::tls::build_connector;
 use super::wire::{self, Credentials, ServerMessage};
 use crate::driver::shared::Shared;
 
@@ -111,10 +111,10 @@ impl Session {
     }
 
     pub(super) async fn run(mut self) {
-        match self.settings.tls.as_ref().map(connector).transpose() {
+        match self.settings.tls.as_ref().map(build_connector).transpose() {
             Ok(connector) => self.tls = connector,
-            Err(why) => {
-                self.report_state(SessionState::Failed(why));
+            Err(reason) => {
+                self.report_state(SessionState::Failed(reason));
                 return self.shared.session_ended();
             }
         }
@@ -135,27 +135,27 @@ impl Session {
                     self.report_state(SessionState::Expired);
                     break;
                 }
-                Err(ConnectError::Rejected(why)) if !self.has_authenticated => {
-                    self.report_state(SessionState::Failed(why));
+                Err(ConnectError::Rejected(reason)) if !self.has_authenticated => {
+                    self.report_state(SessionState::Failed(reason));
                     break;
                 }
-                Err(ConnectError::Rejected(why)) => {
-                    if self.try_again_later(&why, &mut last_warning).await {
+                Err(ConnectError::Rejected(reason)) => {
+                    if self.try_again_later(&reason, &mut last_warning).await {
                         break;
                     }
                 }
                 Err(ConnectError::Unavailable(error))
                     if self
                         .connect_deadline
-                        .is_some_and(|by| TokioInstant::now() >= by) =>
+                        .is_some_and(|deadline| TokioInstant::now() >= deadline) =>
                 {
-                    let why = format!(
+                    let reason = format!(
                         "no server of zookeeper.connect has answered within {} ms: {error}. Check \
                          that the ensemble is running and can be reached from here; a higher \
                          zookeeper.connection.timeout.ms makes this node wait longer",
                         self.settings.connection_timeout.as_millis()
                     );
-                    self.report_state(SessionState::Failed(why));
+                    self.report_state(SessionState::Failed(reason));
                     break;
                 }
                 Err(ConnectError::Unavailable(error)) => {
@@ -174,13 +174,13 @@ impl Session {
     /// Logs a failed round and backs off. Returns whether the session must be closed.
     async fn try_again_later(
         &mut self,
-        why: &str,
+        reason: &str,
         last_warning: &mut Option<TokioInstant>,
     ) -> bool {
         let now = TokioInstant::now();
-        if last_warning.is_none_or(|said| now > said + WARNING_INTERVAL) {
+        if last_warning.is_none_or(|warned_at| now > warned_at + WARNING_INTERVAL) {
             *last_warning = Some(now);
-            tracing::warn!("no ZooKeeper server of zookeeper.connect can be reached: {why}");
+            tracing::warn!("no ZooKeeper server of zookeeper.connect can be reached: {reason}");
         }
         self.back_off().await
     }
@@ -215,11 +215,12 @@ impl Session {
     /// session has expired.
     async fn connect(&mut self) -> Result<Option<Connection>, ConnectError> {
         let servers = self.settings.servers.clone();
-        let whole = self.connect_deadline.map_or(self.timeout, |by| {
+        let total_timeout = self.connect_deadline.map_or(self.timeout, |deadline| {
             self.timeout
-                .min(by.saturating_duration_since(TokioInstant::now()))
+                .min(deadline.saturating_duration_since(TokioInstant::now()))
         });
-        let share = whole / u32::try_from(servers.len()).unwrap_or(u32::MAX).max(1);
+        let server_timeout =
+            total_timeout / u32::try_from(servers.len()).unwrap_or(u32::MAX).max(1);
         let no_servers = io::Error::other("zookeeper.connect names no server");
         let mut last = ConnectError::Unavailable(no_servers);
         for _ in 0..servers.len() {
@@ -227,7 +228,10 @@ impl Session {
             let Some(server) = servers.get(self.server_index % servers.len()) else {
                 break;
             };
-            last = match self.try_server(server, share.max(RECONNECT_BACKOFF)).await {
+            last = match self
+                .try_server(server, server_timeout.max(RECONNECT_BACKOFF))
+                .await
+            {
                 Ok(connected) => return Ok(connected),
                 Err(error) => error,
             };
@@ -241,12 +245,12 @@ impl Session {
     async fn try_server(
         &mut self,
         server: &Endpoint,
-        share: Duration,
+        server_timeout: Duration,
     ) -> Result<Option<Connection>, ConnectError> {
-        let result = timeout(share, self.handshake(server)).await;
+        let result = timeout(server_timeout, self.handshake(server)).await;
         let result = result.unwrap_or_else(|_| {
             let dialer = &self.shared.connector().dialer;
-            let cause = dialer.describe_timeout(&server.host, share);
+            let cause = dialer.describe_timeout(&server.host, server_timeout);
             Err(io::Error::new(io::ErrorKind::TimedOut, cause).into())
         });
         result.map_err(|error| match error {
@@ -254,7 +258,7 @@ impl Session {
                 error.kind(),
                 format!("{server}: {error}"),
             )),
-            ConnectError::Rejected(why) => ConnectError::Rejected(format!("{server}: {why}")),
+            ConnectError::Rejected(reason) => ConnectError::Rejected(format!("{server}: {reason}")),
         })
     }
 
@@ -271,7 +275,7 @@ impl Session {
         let response = connection
             .request_session(&self.credentials, requested, self.zxid)
             .await;
-        if response.is_err() && self.was_restored(server).await {
+        if response.is_err() && self.server_lost_transactions(server).await {
             return Ok(None);
         }
         let connected = response?;
@@ -302,8 +306,7 @@ impl Session {
     /// Such a server closes the connection without a response, as does a server without a quorum.
     /// Only in the latter case can the session be resumed later, so a temporary session reads the
     /// server's last zxid to tell the two apart.
-    // RENAME was_restored server_lost_transactions
-    async fn was_restored(&mut self, server: &Endpoint) -> bool {
+    async fn server_lost_transactions(&mut self, server: &Endpoint) -> bool {
         if self.zxid == 0 || self.shared.now().instant < self.last_heard + self.timeout {
             return false;
         }
@@ -336,9 +339,9 @@ impl Session {
     /// Runs a connection until it ends. A server that is silent for two thirds of the session
     /// timeout is considered dead.
     async fn run_connection(&mut self, mut connection: Connection) -> ConnectionEnd {
-        let silence = self.timeout * 2 / 3;
-        let mut heard = TokioInstant::now();
-        let mut sent = heard;
+        let read_timeout = self.timeout * 2 / 3;
+        let mut last_received = TokioInstant::now();
+        let mut sent = last_received;
         loop {
             loop {
                 match connection.buffered_frame() {
@@ -354,15 +357,15 @@ impl Session {
             let next_ping = sent + self.timeout / 3;
             tokio::select! {
                 biased;
-                read = timeout_at(heard + silence, connection.read()) => match read {
+                read = timeout_at(last_received + read_timeout, connection.read()) => match read {
                     Ok(Ok(())) => {
-                        heard = TokioInstant::now();
+                        last_received = TokioInstant::now();
                         self.last_heard = self.shared.now().instant;
                     }
                     Ok(Err(error)) => return ConnectionEnd::Lost(error),
                     Err(_) => {
-                        let why = format!("no answer within {} ms", silence.as_millis());
-                        return ConnectionEnd::Lost(io::Error::new(io::ErrorKind::TimedOut, why));
+                        let reason = format!("no answer within {} ms", read_timeout.as_millis());
+                        return ConnectionEnd::Lost(io::Error::new(io::ErrorKind::TimedOut, reason));
                     }
                 },
                 command = self.commands.recv() => {
@@ -396,7 +399,11 @@ impl Session {
                 Some(SessionCommand::Submit(id, operation)) => {
                     let xid = self.next_xid;
                     self.next_xid = self.next_xid.checked_add(1).unwrap_or(1);
-                    bytes.extend_from_slice(&wire::request(xid, &operation, &self.settings.access));
+                    bytes.extend_from_slice(&wire::encode_request(
+                        xid,
+                        &operation,
+                        &self.settings.access,
+                    ));
                     self.in_flight
                         .push_back(SentOperation { xid, id, operation });
                 }
@@ -431,19 +438,11 @@ impl Session {
                         "received an out-of-order response to request {xid}"
                     )));
                 };
-                let answer = wire::decode_response(&operation, code, body)
+                let response = wire::decode_response(&operation, code, body)
                     .map_err(|error| invalid_data(&error))?;
-                self.deliver(ZookeeperEvent::Done(id, answer));
+                self.deliver(ZookeeperEvent::Done(id, response));
             }
         }
         Ok(())
     }
 }
-// RENAME all why reason
-// RENAME all said warned_at
-// RENAME all whole total_timeout
-// RENAME all share server_timeout
-// RENAME all answer response
-// RENAME all silence read_timeout
-// RENAME all heard last_received
-// RENAME all by deadline

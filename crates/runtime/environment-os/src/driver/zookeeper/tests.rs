@@ -45,13 +45,10 @@ impl Node for Client {
     fn tick(&self, _: Now, _: &mut Vec<Output>) {}
 }
 
-// RENAME local session session_timeout
-// RENAME local first connection_timeout
-// RENAME open open_session
-fn open(
+fn open_session(
     servers: &[&TcpListener],
-    session: Duration,
-    first: Duration,
+    session_timeout: Duration,
+    connection_timeout: Duration,
 ) -> (Driver, Receiver<SessionState>) {
     let (sender, states) = channel();
     let hosted = HostedNodeSpec {
@@ -67,8 +64,11 @@ fn open(
         host: "127.0.0.1".to_owned(),
         port: server.local_addr().expect("bound").port(),
     };
-    let settings =
-        ZookeeperClientSettings::open(servers.iter().map(endpoint).collect(), session, first);
+    let settings = ZookeeperClientSettings::open(
+        servers.iter().map(endpoint).collect(),
+        session_timeout,
+        connection_timeout,
+    );
     let driver = Driver::start(vec![hosted], OsClock::new(), DriverSettings::default());
     let driver = driver.expect("started");
     let open = ZookeeperRequest::Open(SessionNumber(1), settings);
@@ -83,12 +83,12 @@ fn listener() -> TcpListener {
 /// Accepts connections but never responds. Increments `tried` on the first connection.
 fn spawn_silent_server(listener: TcpListener, tried: Arc<AtomicUsize>) {
     std::thread::spawn(move || {
-        let mut held = Vec::new();
+        let mut connections = Vec::new();
         while let Ok((stream, _)) = listener.accept() {
-            if held.is_empty() {
+            if connections.is_empty() {
                 tried.fetch_add(1, Ordering::SeqCst);
             }
-            held.push(stream);
+            connections.push(stream);
         }
     });
 }
@@ -109,30 +109,30 @@ fn accept_session(mut stream: TcpStream) -> std::io::Result<TcpStream> {
 }
 
 fn grant_session(stream: &mut TcpStream, timeout_ms: u32) -> std::io::Result<()> {
-    let mut answer = Vec::new();
-    answer.extend(36_u32.to_be_bytes());
-    answer.extend(0_u32.to_be_bytes());
-    answer.extend(timeout_ms.to_be_bytes());
-    answer.extend(77_u64.to_be_bytes());
-    answer.extend(16_u32.to_be_bytes());
-    answer.extend([1; 16]);
-    stream.write_all(&answer)
+    let mut response = Vec::new();
+    response.extend(36_u32.to_be_bytes());
+    response.extend(0_u32.to_be_bytes());
+    response.extend(timeout_ms.to_be_bytes());
+    response.extend(77_u64.to_be_bytes());
+    response.extend(16_u32.to_be_bytes());
+    response.extend([1; 16]);
+    stream.write_all(&response)
 }
 
 #[test]
 fn silent_servers_do_not_use_up_connection_timeout() {
     let limit = Duration::from_secs(3);
     let (one, other, good) = (listener(), listener(), listener());
-    let (driver, states) = open(&[&one, &other, &good], limit, limit);
+    let (driver, states) = open_session(&[&one, &other, &good], limit, limit);
     let tried = Arc::new(AtomicUsize::new(0));
     spawn_silent_server(one, tried.clone());
     spawn_silent_server(other, tried.clone());
     // This server closes every connection until both silent servers have been tried.
     std::thread::spawn(move || {
-        let mut held = Vec::new();
+        let mut connections = Vec::new();
         while let Ok((stream, _)) = good.accept() {
             if tried.load(Ordering::SeqCst) == 2 {
-                held.push(accept_session(stream));
+                connections.push(accept_session(stream));
             }
         }
     });
@@ -148,7 +148,7 @@ fn silent_servers_do_not_use_up_connection_timeout() {
 fn first_connection_timeout_fails_session_with_reason() {
     let (driver, states) = {
         let silent = listener();
-        let opened = open(
+        let opened = open_session(
             &[&silent],
             Duration::from_secs(60),
             Duration::from_millis(300),
@@ -157,10 +157,10 @@ fn first_connection_timeout_fails_session_with_reason() {
         opened
     };
     let state = states.recv().expect("a state");
-    let SessionState::Failed(why) = state else {
+    let SessionState::Failed(reason) = state else {
         panic!("{state:?}")
     };
-    assert!(why.contains("within 300 ms"), "{why}");
+    assert!(reason.contains("within 300 ms"), "{reason}");
     driver.stop(Duration::ZERO);
 }
 
@@ -183,7 +183,7 @@ fn state_after_restart_at(zxid: i64) -> SessionState {
     const TIMEOUT_MS: u32 = 1_500;
     let server = listener();
     let limit = Duration::from_secs(20);
-    let (driver, states) = open(&[&server], limit, limit);
+    let (driver, states) = open_session(&[&server], limit, limit);
     std::thread::spawn(move || -> std::io::Result<()> {
         let (mut first, _) = server.accept()?;
         read_frame(&mut first)?;
@@ -220,6 +220,3 @@ fn session_is_resumed_after_a_long_outage_without_data_loss() {
     let state = state_after_restart_at(102);
     assert!(matches!(state, SessionState::Connected { .. }), "{state:?}");
 }
-// RENAME all answer response
-// RENAME all held connections
-// RENAME all why reason

@@ -18,14 +18,15 @@ const KEYSTORE: &str = "zookeeper.ssl.keystore.location";
 
 /// Loads the files once for all connections of a session. An error names the setting and the
 /// remedy.
-// RENAME connector build_connector
-pub(super) fn connector(tls: &ZookeeperClientTls) -> Result<TlsConnector, String> {
-    let trusted = certificates(TRUSTSTORE, &tls.trust)?;
-    let identity = match &tls.identity {
+pub(super) fn build_connector(tls: &ZookeeperClientTls) -> Result<TlsConnector, String> {
+    let trusted = load_certificates(TRUSTSTORE, &tls.truststore_path)?;
+    let identity = match &tls.keystore_path {
         Some(path) => {
             let text = read_pem(KEYSTORE, path)?;
             let read = tls::identity(text.as_bytes(), None, None);
-            Some(read.map_err(|why| describe_unusable_file(KEYSTORE, path, &why.to_string()))?)
+            Some(
+                read.map_err(|reason| describe_unusable_file(KEYSTORE, path, &reason.to_string()))?,
+            )
         }
         None => None,
     };
@@ -42,12 +43,12 @@ pub(super) fn connector(tls: &ZookeeperClientTls) -> Result<TlsConnector, String
     });
     config
         .map(TlsConnector::from)
-        .map_err(|why| format!("{TRUSTSTORE} and {KEYSTORE} cannot be used: {why}"))
+        .map_err(|reason| format!("{TRUSTSTORE} and {KEYSTORE} cannot be used: {reason}"))
 }
 
-fn describe_unusable_file(setting: &str, path: &Path, why: &str) -> String {
+fn describe_unusable_file(setting: &str, path: &Path, reason: &str) -> String {
     format!(
-        "{setting}={} cannot be used: {why}. Name a PEM file: {TRUSTSTORE} needs the CA \
+        "{setting}={} cannot be used: {reason}. Name a PEM file: {TRUSTSTORE} needs the CA \
          certificates of the servers, and {KEYSTORE} needs this node's certificate chain and its \
          unencrypted private key",
         path.display()
@@ -58,16 +59,14 @@ fn read_pem(setting: &str, path: &Path) -> Result<String, String> {
     read_text(path).map_err(|error| describe_unusable_file(setting, path, &error.to_string()))
 }
 
-// RENAME certificates load_certificates
-fn certificates(setting: &str, path: &Path) -> Result<Vec<CertificateDer<'static>>, String> {
+fn load_certificates(setting: &str, path: &Path) -> Result<Vec<CertificateDer<'static>>, String> {
     let text = read_pem(setting, path)?;
     tls::trusted(text.as_bytes(), None)
-        .map_err(|why| describe_unusable_file(setting, path, &why.to_string()))
+        .map_err(|reason| describe_unusable_file(setting, path, &reason.to_string()))
 }
 
 /// Performs the TLS handshake with the server `host`.
-// RENAME encrypt connect_tls
-pub(super) async fn encrypt(
+pub(super) async fn connect_tls(
     connector: &TlsConnector,
     host: &str,
     stream: TcpStream,
@@ -89,8 +88,8 @@ fn classify_error(error: io::Error) -> ConnectError {
              from its certificate, also check zookeeper.ssl.endpoint.identification.algorithm"
         ));
     }
-    let why = format!("TLS: {error}; is this a secureClientPort of ZooKeeper?");
-    ConnectError::Unavailable(io::Error::new(error.kind(), why))
+    let reason = format!("TLS: {error}; is this a secureClientPort of ZooKeeper?");
+    ConnectError::Unavailable(io::Error::new(error.kind(), reason))
 }
 
 #[cfg(test)]
@@ -101,8 +100,8 @@ mod tests {
 
     fn settings(trust: &Path, identity: Option<&Path>) -> ZookeeperClientTls {
         ZookeeperClientTls {
-            trust: trust.to_owned(),
-            identity: identity.map(Path::to_owned),
+            truststore_path: trust.to_owned(),
+            keystore_path: identity.map(Path::to_owned),
             verifies_host: true,
             allows_1_2: true,
             allows_1_3: true,
@@ -111,41 +110,40 @@ mod tests {
 
     #[test]
     fn unusable_file_error_names_setting_and_remedy() {
-        let folder = tempfile::tempdir().expect("a folder");
+        let dir = tempfile::tempdir().expect("a folder");
         let write = |name: &str, text: &str| {
-            let path = folder.path().join(name);
+            let path = dir.path().join(name);
             std::fs::write(&path, text).expect("a file");
             path
         };
-        let missing = folder.path().join("missing.pem");
+        let missing = dir.path().join("missing.pem");
         let empty = write("empty.pem", "");
         let torn = write(
             "torn.pem",
             "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n",
         );
         for path in [&missing, &empty, &torn] {
-            let why = connector(&settings(path, None)).err().expect("an error");
+            let reason = build_connector(&settings(path, None))
+                .err()
+                .expect("an error");
             let parts = [TRUSTSTORE, path.to_str().expect("text"), "Name a PEM file"];
-            assert!(parts.iter().all(|part| why.contains(part)), "{why}");
+            assert!(parts.iter().all(|part| reason.contains(part)), "{reason}");
         }
-        let why = connector(&settings(&empty, Some(&missing))).err();
-        assert!(why.is_some());
+        let reason = build_connector(&settings(&empty, Some(&missing))).err();
+        assert!(reason.is_some());
     }
 
     #[test]
     fn certificates_are_found_in_every_text_encoding() {
-        let folder = tempfile::tempdir().expect("a folder");
-        let path = folder.path().join("trust.pem");
+        let dir = tempfile::tempdir().expect("a folder");
+        let path = dir.path().join("trust.pem");
         let text = format!("{CERTIFICATE}\n{CERTIFICATE}\n");
         let marked = format!("\u{feff}{text}");
         let utf16 = marked.encode_utf16().flat_map(u16::to_le_bytes).collect();
         for bytes in [text.into_bytes(), marked.into_bytes(), utf16] {
             std::fs::write(&path, &bytes).expect("a file");
-            let found = certificates(TRUSTSTORE, &path).map(|found| found.len());
-            assert_eq!(found, Ok(2), "{:x?}", &bytes[..4]);
+            let loaded = load_certificates(TRUSTSTORE, &path).map(|loaded| loaded.len());
+            assert_eq!(loaded, Ok(2), "{:x?}", &bytes[..4]);
         }
     }
 }
-// RENAME all why reason
-// RENAME all folder dir
-// RENAME all found loaded

@@ -45,8 +45,8 @@ pub(super) struct MalformedResponse(String);
 
 type DecodeResult<T> = Result<T, MalformedResponse>;
 
-fn malformed<T>(what: &str) -> DecodeResult<T> {
-    Err(MalformedResponse(what.to_owned()))
+fn malformed<T>(reason: &str) -> DecodeResult<T> {
+    Err(MalformedResponse(reason.to_owned()))
 }
 
 fn put_string(buffer: &mut BytesMut, text: &str) {
@@ -59,14 +59,13 @@ fn put_buffer(buffer: &mut BytesMut, data: &[u8]) {
     buffer.put_slice(data);
 }
 
-// RENAME frame encode_frame
-fn frame(write: impl FnOnce(&mut BytesMut)) -> Bytes {
+fn encode_frame(write: impl FnOnce(&mut BytesMut)) -> Bytes {
     let mut buffer = BytesMut::new();
     buffer.put_i32(0);
     write(&mut buffer);
     let length = i32::try_from(buffer.len() - 4).unwrap_or(i32::MAX);
-    if let Some(place) = buffer.get_mut(..4) {
-        place.copy_from_slice(&length.to_be_bytes());
+    if let Some(length_prefix) = buffer.get_mut(..4) {
+        length_prefix.copy_from_slice(&length.to_be_bytes());
     }
     buffer.freeze()
 }
@@ -80,9 +79,8 @@ pub(super) struct Credentials {
 }
 
 /// Encodes the connect request, the first frame of a connection.
-// RENAME connect encode_connect
-pub(super) fn connect(credentials: &Credentials, timeout_ms: i32, last_zxid: i64) -> Bytes {
-    frame(|buffer| {
+pub(super) fn encode_connect(credentials: &Credentials, timeout_ms: i32, last_zxid: i64) -> Bytes {
+    encode_frame(|buffer| {
         buffer.put_i32(0);
         buffer.put_i64(last_zxid);
         buffer.put_i32(timeout_ms);
@@ -103,12 +101,12 @@ pub(super) fn read_connect(mut frame: Bytes) -> DecodeResult<Option<(Credentials
     let _version = i32(&mut frame)?;
     let timeout_ms = i32(&mut frame)?;
     let session = i64(&mut frame)?;
-    let password = buffer(&mut frame)?;
+    let password = read_buffer(&mut frame)?;
     Ok((timeout_ms > 0).then_some((Credentials { session, password }, timeout_ms)))
 }
 
 pub(super) fn ping() -> Bytes {
-    frame(|buffer| {
+    encode_frame(|buffer| {
         buffer.put_i32(PING_XID);
         buffer.put_i32(11);
     })
@@ -116,7 +114,7 @@ pub(super) fn ping() -> Bytes {
 
 /// Encodes a SASL request.
 pub(super) fn sasl(xid: i32, token: &[u8]) -> Bytes {
-    frame(|buffer| {
+    encode_frame(|buffer| {
         buffer.put_i32(xid);
         buffer.put_i32(SASL);
         put_buffer(buffer, token);
@@ -125,21 +123,20 @@ pub(super) fn sasl(xid: i32, token: &[u8]) -> Bytes {
 
 /// Decodes the server's token, which may be empty, from the response to [`sasl`].
 pub(super) fn read_sasl(mut body: Bytes) -> DecodeResult<Bytes> {
-    buffer(&mut body)
+    read_buffer(&mut body)
 }
 
 /// Encodes a request to close the session. It uses xid 0, which no operation does.
 pub(super) fn close() -> Bytes {
-    frame(|buffer| {
+    encode_frame(|buffer| {
         buffer.put_i32(CLOSE_XID);
         buffer.put_i32(-11);
     })
 }
 
 /// Encodes an operation.
-// RENAME request encode_request
-pub(super) fn request(xid: i32, operation: &Operation, access: &AclPolicy) -> Bytes {
-    frame(|buffer| {
+pub(super) fn encode_request(xid: i32, operation: &Operation, access: &AclPolicy) -> Bytes {
+    encode_frame(|buffer| {
         buffer.put_i32(xid);
         match operation {
             Operation::Get(path) => {
@@ -191,7 +188,7 @@ fn put_multi_end(buffer: &mut BytesMut) {
 }
 
 fn put_write(buffer: &mut BytesMut, write: &Write, access: &AclPolicy) {
-    let any = |version: &Option<i32>| version.unwrap_or(-1);
+    let version_or_any = |version: &Option<i32>| version.unwrap_or(-1);
     match write {
         Write::Create {
             path,
@@ -219,12 +216,12 @@ fn put_write(buffer: &mut BytesMut, write: &Write, access: &AclPolicy) {
             put_multi_header(buffer, SET_DATA);
             put_string(buffer, path);
             put_buffer(buffer, content);
-            buffer.put_i32(any(version));
+            buffer.put_i32(version_or_any(version));
         }
         Write::Delete { path, version } => {
             put_multi_header(buffer, DELETE);
             put_string(buffer, path);
-            buffer.put_i32(any(version));
+            buffer.put_i32(version_or_any(version));
         }
         Write::Check { path, version } => {
             put_multi_header(buffer, CHECK);
@@ -234,11 +231,11 @@ fn put_write(buffer: &mut BytesMut, write: &Write, access: &AclPolicy) {
     }
 }
 
-fn put_create(buffer: &mut BytesMut, path: &str, content: &[u8], grant: ZnodeAcl, mode: i32) {
+fn put_create(buffer: &mut BytesMut, path: &str, content: &[u8], acl: ZnodeAcl, mode: i32) {
     put_multi_header(buffer, CREATE2);
     put_string(buffer, path);
     put_buffer(buffer, content);
-    match grant {
+    match acl {
         ZnodeAcl::Open => {
             buffer.put_i32(1);
             put_acl_entry(buffer, ALL_PERMISSIONS, "world", "anyone");
@@ -283,8 +280,7 @@ fn bool(frame: &mut Bytes) -> DecodeResult<bool> {
     }
 }
 
-// RENAME buffer read_buffer
-fn buffer(frame: &mut Bytes) -> DecodeResult<Bytes> {
+fn read_buffer(frame: &mut Bytes) -> DecodeResult<Bytes> {
     let length = i32(frame)?;
     match usize::try_from(length) {
         Ok(length) if length <= frame.remaining() => Ok(frame.split_to(length)),
@@ -293,16 +289,14 @@ fn buffer(frame: &mut Bytes) -> DecodeResult<Bytes> {
     }
 }
 
-// RENAME string read_string
-fn string(frame: &mut Bytes) -> DecodeResult<String> {
-    match String::from_utf8(buffer(frame)?.to_vec()) {
+fn read_string(frame: &mut Bytes) -> DecodeResult<String> {
+    match String::from_utf8(read_buffer(frame)?.to_vec()) {
         Ok(text) => Ok(text),
         Err(_) => malformed("a string is not UTF-8"),
     }
 }
 
-// RENAME stat read_stat
-fn stat(frame: &mut Bytes) -> DecodeResult<Stat> {
+fn read_stat(frame: &mut Bytes) -> DecodeResult<Stat> {
     let (created, modified) = (i64(frame)?, i64(frame)?);
     let (_made_at, _changed_at) = (i64(frame)?, i64(frame)?);
     let (version, _children_version, _access_version) = (i32(frame)?, i32(frame)?, i32(frame)?);
@@ -340,7 +334,7 @@ pub(super) fn decode_message(mut frame: Bytes) -> DecodeResult<ServerMessage> {
         PING_XID => Ok(ServerMessage::Pong),
         NOTIFICATION_XID => {
             let (kind, _state) = (i32(&mut frame)?, i32(&mut frame)?);
-            let path = string(&mut frame)?;
+            let path = read_string(&mut frame)?;
             let change = match kind {
                 1 => Change::Created,
                 2 => Change::Deleted,
@@ -359,8 +353,7 @@ pub(super) fn decode_message(mut frame: Bytes) -> DecodeResult<ServerMessage> {
     }
 }
 
-// RENAME error error_from_code
-fn error(code: i32) -> ZookeeperError {
+fn error_from_code(code: i32) -> ZookeeperError {
     match code {
         -4 | -118 => ZookeeperError::Disconnected,
         -101 => ZookeeperError::NoNode,
@@ -382,20 +375,20 @@ pub(super) fn decode_response(
         return Ok(Ok(OperationResponse::Done));
     }
     if code != 0 {
-        return Ok(Err(error(code)));
+        return Ok(Err(error_from_code(code)));
     }
     Ok(match operation {
         Operation::Get(_) => {
-            let data = buffer(&mut body)?;
+            let data = read_buffer(&mut body)?;
             // Copy the data so that it does not keep the whole receive buffer alive.
             let data = Bytes::copy_from_slice(&data);
-            Ok(OperationResponse::Node(data, stat(&mut body)?))
+            Ok(OperationResponse::Node(data, read_stat(&mut body)?))
         }
         Operation::Children(_) => {
             let count = i32(&mut body)?;
             let mut names = Vec::new();
             for _ in 0..count {
-                names.push(string(&mut body)?);
+                names.push(read_string(&mut body)?);
             }
             names.sort();
             Ok(OperationResponse::Children(names))
@@ -411,7 +404,7 @@ fn decode_multi_response(
     body: &mut Bytes,
 ) -> DecodeResult<Result<OperationResponse, ZookeeperError>> {
     let mut stats = Vec::new();
-    let mut refused = None;
+    let mut first_failure = None;
     loop {
         let (kind, done, _code) = (i32(body)?, bool(body)?, i32(body)?);
         if done {
@@ -420,24 +413,24 @@ fn decode_multi_response(
         let index = stats.len();
         stats.push(match kind {
             CREATE2 => {
-                let _path = string(body)?;
-                Some(stat(body)?)
+                let _path = read_string(body)?;
+                Some(read_stat(body)?)
             }
-            SET_DATA => Some(stat(body)?),
+            SET_DATA => Some(read_stat(body)?),
             DELETE | CHECK => None,
             ERROR => {
                 let code = i32(body)?;
                 // Changes before the failed one report no error, and later ones only report that
                 // they were skipped.
-                if code != 0 && refused.is_none() {
-                    refused = Some((index, error(code)));
+                if code != 0 && first_failure.is_none() {
+                    first_failure = Some((index, error_from_code(code)));
                 }
                 None
             }
             other => return malformed(&format!("a result of kind {other}")),
         });
     }
-    Ok(match refused {
+    Ok(match first_failure {
         Some((index, error)) => Err(ZookeeperError::WriteFailed {
             index,
             error: Box::new(error),
@@ -452,7 +445,7 @@ mod tests {
 
     #[test]
     fn request_encoding_matches_zookeeper_client() {
-        let bytes = request(7, &Operation::Get("/a".to_owned()), &AclPolicy::Open);
+        let bytes = encode_request(7, &Operation::Get("/a".to_owned()), &AclPolicy::Open);
         let expected = [
             0, 0, 0, 15, 0, 0, 0, 7, 0, 0, 0, 4, 0, 0, 0, 2, b'/', b'a', 0,
         ];
@@ -465,7 +458,7 @@ mod tests {
             path: "/a".to_owned(),
             version: None,
         };
-        let bytes = request(1, &Operation::Write(vec![write]), &AclPolicy::Open);
+        let bytes = encode_request(1, &Operation::Write(vec![write]), &AclPolicy::Open);
         let expected = [
             &[0, 0, 0, 36, 0, 0, 0, 1, 0, 0, 0, 14][..],
             &[
@@ -510,8 +503,3 @@ mod tests {
         assert!(decode_response(&write, 0, Bytes::from_static(&[0, 0, 0, 15, 0])).is_err());
     }
 }
-// RENAME all what reason
-// RENAME all place length_prefix
-// RENAME all refused first_failure
-// RENAME all grant acl
-// RENAME all any version_or_any

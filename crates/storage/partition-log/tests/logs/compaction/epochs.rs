@@ -7,8 +7,7 @@ use types::{LeaderEpoch, Offset};
 use super::{CompactionFixture, OPTIONS, config};
 
 /// Returns a log with 20 updates of one key in each of the epochs 2, 5 and 7.
-// RENAME written log_with_three_epochs
-fn written() -> CompactionFixture {
+fn log_with_three_epochs() -> CompactionFixture {
     let mut fixture = CompactionFixture::new(config());
     for epoch in [2, 5, 7] {
         fixture.epoch = epoch;
@@ -30,11 +29,13 @@ fn copy_of(leader: &mut CompactionFixture, start: Offset) -> CompactionFixture {
     let mut copy = CompactionFixture::new(config());
     let now = copy.now;
     copy.log().truncate_fully_and_start_at(start, now).unwrap();
-    caught_up(copy, leader)
+    replicate_from(copy, leader)
 }
 
-// RENAME caught_up replicate_from
-fn caught_up(mut copy: CompactionFixture, leader: &mut CompactionFixture) -> CompactionFixture {
+fn replicate_from(
+    mut copy: CompactionFixture,
+    leader: &mut CompactionFixture,
+) -> CompactionFixture {
     let (now, up_to) = (copy.now, leader.log().log_end_offset());
     while copy.log().log_end_offset() < up_to {
         let request = ReadRequest {
@@ -53,13 +54,13 @@ fn caught_up(mut copy: CompactionFixture, leader: &mut CompactionFixture) -> Com
 
 #[test]
 fn copy_of_compacted_log_has_correct_epoch_end_offsets() {
-    let mut leader = compacted(written());
+    let mut leader = compacted(log_with_three_epochs());
     for start in 0..60 {
         let mut copy = copy_of(&mut leader, Offset(start));
         for (epoch, end) in [(1, 0), (2, 20), (4, 20), (5, 40), (7, 60)] {
-            let found = copy.log().end_of_epoch(LeaderEpoch(epoch)).unwrap();
+            let epoch_end = copy.log().end_of_epoch(LeaderEpoch(epoch)).unwrap();
             assert_eq!(
-                found.unwrap().end_offset,
+                epoch_end.unwrap().end_offset,
                 Offset(start.max(end)),
                 "epoch {epoch} in a copy from offset {start}"
             );
@@ -69,7 +70,7 @@ fn copy_of_compacted_log_has_correct_epoch_end_offsets() {
 
 #[test]
 fn follower_learns_epoch_that_begins_at_leaders_log_start_offset() {
-    let mut leader = written();
+    let mut leader = log_with_three_epochs();
     let now = leader.now;
     leader.log().advance_log_start(Offset(20), now).unwrap();
     let mut follower = CompactionFixture::new(config());
@@ -77,8 +78,7 @@ fn follower_learns_epoch_that_begins_at_leaders_log_start_offset() {
     for update in 0..20 {
         follower.append(&[(Some(1), Some(update.to_string()))]);
     }
-    let mut follower = caught_up(follower, &mut compacted(leader));
-    let found = follower.log().end_of_epoch(LeaderEpoch(2)).unwrap();
-    assert_eq!(found.unwrap().end_offset, Offset(20));
+    let mut follower = replicate_from(follower, &mut compacted(leader));
+    let epoch_end = follower.log().end_of_epoch(LeaderEpoch(2)).unwrap();
+    assert_eq!(epoch_end.unwrap().end_offset, Offset(20));
 }
-// RENAME all found epoch_end

@@ -16,7 +16,7 @@ fn replicated_offset_gaps_are_not_treated_as_corruption() {
     for offset in (0..100).step_by(5) {
         let mut builder = BatchBuilder::new(Offset(offset));
         builder.append(now.wall, Some(&[1]), Some(&[b'x'; 100]), &[]);
-        let batch = Batch::first(&builder.build()).unwrap();
+        let batch = Batch::parse_first(&builder.build()).unwrap();
         fixture.log().append_as_follower(&[batch], now).unwrap();
     }
     fixture.flush();

@@ -6,7 +6,7 @@ use environment::{Disk as _, Job as _};
 use partition_log::{Cleaning, CleaningProgress};
 use types::Offset;
 
-use super::{CompactionFixture, OPTIONS, filled, filled_with, newest};
+use super::{CompactionFixture, OPTIONS, filled_log, latest_values, log_with_batches};
 use crate::support::{ROOT, log_path};
 
 const OUTPUT: &str = "00000000000000000000.log.cleaned";
@@ -37,7 +37,7 @@ pub(super) fn finish(fixture: &mut CompactionFixture, cleaning: &Cleaning) -> Cl
 
 #[test]
 fn second_concurrent_cleaning_is_rejected() {
-    let mut fixture = filled();
+    let mut fixture = filled_log();
     let (now, before) = (fixture.now, fixture.records());
     let cleanable = fixture.log().cleanable(Offset::MAX, now).unwrap().unwrap();
     let first = begin(&mut fixture);
@@ -50,12 +50,12 @@ fn second_concurrent_cleaning_is_rejected() {
     );
     let end = finish(&mut fixture, &first);
     assert!(matches!(end, CleaningProgress::Done(_)), "{end:?}");
-    assert!(newest(&fixture.records()) == newest(&before));
+    assert!(latest_values(&fixture.records()) == latest_values(&before));
 }
 
 #[test]
 fn dropped_cleaning_releases_log() {
-    let mut fixture = filled();
+    let mut fixture = filled_log();
     drop(begin(&mut fixture));
     assert!(fixture.clean(i64::MAX, &OPTIONS).unwrap().is_some());
 }
@@ -63,7 +63,7 @@ fn dropped_cleaning_releases_log() {
 #[test]
 fn segments_are_kept_if_cleaned_file_is_missing_or_truncated() {
     for is_missing in [true, false] {
-        let mut fixture = filled();
+        let mut fixture = filled_log();
         let (now, before) = (fixture.now, fixture.records());
         let cleaning = begin(&mut fixture);
         step(&mut fixture, &cleaning);
@@ -93,13 +93,13 @@ fn stale_cleaning_does_not_mark_replaced_log_as_clean() {
         },
     ];
     let mut steps = 0;
-    let mut counted = filled_with(20);
+    let mut counted = log_with_batches(20);
     let cleaning = begin(&mut counted);
     while matches!(step(&mut counted, &cleaning), CleaningProgress::Continue(_)) {
         steps += 1;
     }
     for replace in replacements {
-        let mut fixture = filled_with(20);
+        let mut fixture = log_with_batches(20);
         let cleaning = begin(&mut fixture);
         for _ in 0..steps {
             step(&mut fixture, &cleaning);

@@ -4,7 +4,7 @@ use partition_log::{LogError, ReadRequest};
 use records::Batch;
 use types::Offset;
 
-use super::{CompactionFixture, OPTIONS, filled};
+use super::{CompactionFixture, OPTIONS, filled_log};
 use crate::support::segment_path;
 
 /// Truncates the first segment's file, and returns the first lost offset.
@@ -16,7 +16,7 @@ fn lose_tail(fixture: &mut CompactionFixture, bytes: usize) -> Offset {
     let scrub = fixture.log().begin_scrub(None, u64::MAX).unwrap().unwrap();
     environment::Job::run(&scrub).unwrap();
     let scrubbed = fixture.log().finish_scrub(&scrub).unwrap();
-    scrubbed.found.unwrap().start
+    scrubbed.new_corrupt_offsets.unwrap().start
 }
 
 fn read(fixture: &mut CompactionFixture, from: Offset) -> Vec<Batch> {
@@ -48,13 +48,13 @@ fn assert_rejected(fixture: &mut CompactionFixture, batches: impl Fn(Offset) -> 
 
 #[test]
 fn emptied_batch_does_not_replace_uncompacted_records() {
-    let mut fixture = filled();
+    let mut fixture = filled_log();
     let lost = lose_tail(&mut fixture, 1);
     assert_rejected(&mut fixture, |from| {
-        let mut batches = read(&mut filled(), from);
+        let mut batches = read(&mut filled_log(), from);
         for batch in &mut batches {
             if batch.header().base_offset == lost {
-                *batch = batch.emptied().unwrap();
+                *batch = batch.without_records().unwrap();
             }
         }
         batches
@@ -63,8 +63,8 @@ fn emptied_batch_does_not_replace_uncompacted_records() {
 
 #[test]
 fn original_batches_do_not_replace_compacted_ones() {
-    let mut fixture = filled();
+    let mut fixture = filled_log();
     fixture.clean(i64::MAX, &OPTIONS).unwrap();
     lose_tail(&mut fixture, 1);
-    assert_rejected(&mut fixture, |from| read(&mut filled(), from));
+    assert_rejected(&mut fixture, |from| read(&mut filled_log(), from));
 }

@@ -7,13 +7,13 @@ use records::BatchBuilder;
 use types::{Offset, Timestamp};
 
 use super::ownership::{begin, finish, step};
-use super::{CompactionFixture, DAY, OPTIONS, config, filled, newest};
+use super::{CompactionFixture, DAY, OPTIONS, config, filled_log, latest_values};
 
 const HOUR: Duration = Duration::from_secs(3600);
 
 #[test]
 fn retention_waits_for_cleaning() {
-    let mut fixture = filled();
+    let mut fixture = filled_log();
     let config = LogConfig {
         retention_bytes: Some(0),
         ..config()
@@ -34,7 +34,7 @@ fn retention_waits_for_cleaning() {
 
 #[test]
 fn cleaning_completes_while_log_start_advances() {
-    let mut fixture = filled();
+    let mut fixture = filled_log();
     let (now, before) = (fixture.now, fixture.records());
     let cleaning = begin(&mut fixture);
     step(&mut fixture, &cleaning);
@@ -45,8 +45,8 @@ fn cleaning_completes_while_log_start_advances() {
         matches!(progress, CleaningProgress::Done(_)),
         "{progress:?}"
     );
-    assert_eq!(fixture.bases().range(..=150).count(), 1);
-    assert!(newest(&fixture.records()) == newest(&before));
+    assert_eq!(fixture.segment_bases().range(..=150).count(), 1);
+    assert!(latest_values(&fixture.records()) == latest_values(&before));
 }
 
 #[test]

@@ -14,25 +14,26 @@ use crate::support::MemoryDisk;
 #[derive(Clone, Debug)]
 pub(crate) struct DyingDisk {
     pub(crate) disk: MemoryDisk,
-    // RENAME left changes_left
-    left: Arc<AtomicU64>,
+    changes_left: Arc<AtomicU64>,
 }
 
 impl DyingDisk {
     pub(crate) fn new(disk: MemoryDisk) -> Self {
         let left = Arc::new(AtomicU64::new(u64::MAX));
-        Self { disk, left }
+        Self {
+            disk,
+            changes_left: left,
+        }
     }
 
     /// Allows `changes` more modifications before failing.
     pub(crate) fn die_after(&self, changes: u64) {
-        self.left.store(changes, Ordering::Relaxed);
+        self.changes_left.store(changes, Ordering::Relaxed);
     }
 
-    // RENAME change count_change
-    fn change(&self) -> io::Result<()> {
+    fn count_change(&self) -> io::Result<()> {
         let taken = self
-            .left
+            .changes_left
             .fetch_update(Ordering::Relaxed, Ordering::Relaxed, |left| {
                 left.checked_sub(1)
             });
@@ -43,7 +44,7 @@ impl DyingDisk {
 impl Disk for DyingDisk {
     fn open(&self, path: &Path, mode: OpenMode) -> io::Result<Arc<dyn File>> {
         if matches!(mode, OpenMode::Create | OpenMode::Truncate) {
-            self.change()?;
+            self.count_change()?;
         }
         let file = self.disk.open(path, mode)?;
         let disk = self.clone();
@@ -55,22 +56,22 @@ impl Disk for DyingDisk {
     }
 
     fn create_dir_all(&self, path: &Path) -> io::Result<()> {
-        self.change()?;
+        self.count_change()?;
         self.disk.create_dir_all(path)
     }
 
     fn rename(&self, from: &Path, to: &Path) -> io::Result<()> {
-        self.change()?;
+        self.count_change()?;
         self.disk.rename(from, to)
     }
 
     fn remove_file(&self, path: &Path) -> io::Result<()> {
-        self.change()?;
+        self.count_change()?;
         self.disk.remove_file(path)
     }
 
     fn remove_dir_all(&self, path: &Path) -> io::Result<()> {
-        self.change()?;
+        self.count_change()?;
         self.disk.remove_dir_all(path)
     }
 
@@ -79,7 +80,7 @@ impl Disk for DyingDisk {
     }
 
     fn sync_dir(&self, path: &Path) -> io::Result<()> {
-        self.change()?;
+        self.count_change()?;
         self.disk.sync_dir(path)
     }
 
@@ -118,12 +119,12 @@ impl File for DyingFile {
     }
 
     fn write_all_at(&self, parts: &[&[u8]], position: u64) -> io::Result<()> {
-        self.disk.change()?;
+        self.disk.count_change()?;
         self.file.write_all_at(parts, position)
     }
 
     fn set_len(&self, len: u64) -> io::Result<()> {
-        self.disk.change()?;
+        self.disk.count_change()?;
         self.file.set_len(len)
     }
 
@@ -132,7 +133,7 @@ impl File for DyingFile {
     }
 
     fn sync_data(&self) -> io::Result<()> {
-        self.disk.change()?;
+        self.disk.count_change()?;
         self.file.sync_data()
     }
 

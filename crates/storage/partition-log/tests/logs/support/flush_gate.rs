@@ -18,8 +18,11 @@ pub struct FlushGate(Mutex<Option<(Sender<()>, Receiver<()>)>>);
 impl FlushGate {
     /// Runs `write` on another thread, blocks it in its first flush of the log directory, and then
     /// runs `meanwhile`. The flush continues when `meanwhile` returns or calls its argument.
-    // RENAME during while_flush_blocked
-    pub fn during(&self, write: impl FnOnce() + Send, meanwhile: impl FnOnce(&dyn Fn())) {
+    pub fn while_flush_blocked(
+        &self,
+        write: impl FnOnce() + Send,
+        meanwhile: impl FnOnce(&dyn Fn()),
+    ) {
         let ((arrive, arrived), (release, released)) = (channel(), channel());
         *self.0.lock().unwrap() = Some((arrive, released));
         thread::scope(|scope| {
@@ -31,8 +34,7 @@ impl FlushGate {
         });
     }
 
-    // RENAME pass wait_if_armed
-    pub(super) fn pass(&self, directory: &Path) {
+    pub(super) fn wait_if_armed(&self, directory: &Path) {
         let is_root = directory == Path::new(ROOT);
         let armed = self.0.lock().unwrap().take_if(|_| is_root);
         if let Some((arrive, released)) = armed {

@@ -105,8 +105,6 @@ impl MemoryDisk {
     /// Simulates a machine crash. Each unflushed page survives or not, and each file gets a length
     /// between its flushed and its current one. Directory entries always survive; the simulator
     /// tests their loss.
-    // RENAME local there available_end
-    // RENAME local left surviving
     pub fn crash_machine(&self, rng: &mut Rng) {
         let mut state = self.state.lock().unwrap();
         state.boot += 1;
@@ -126,7 +124,7 @@ impl MemoryDisk {
                         + usize::try_from(rng.next_below(old.abs_diff(new) as u64 + 1)).unwrap()
                 }
             };
-            let mut left = vec![0; len];
+            let mut surviving = vec![0; len];
             for start in (0..len).step_by(PAGE) {
                 let end = (start + PAGE).min(len);
                 let source = if rng.one_in(2) {
@@ -134,13 +132,13 @@ impl MemoryDisk {
                 } else {
                     &content.flushed
                 };
-                let there = end.min(source.len());
-                if start < there {
-                    left[start..there].copy_from_slice(&source[start..there]);
+                let available_end = end.min(source.len());
+                if start < available_end {
+                    surviving[start..available_end].copy_from_slice(&source[start..available_end]);
                 }
             }
-            content.data = left.clone();
-            content.flushed = left;
+            content.data = surviving.clone();
+            content.flushed = surviving;
         }
     }
 
@@ -181,11 +179,11 @@ impl MemoryDisk {
     /// Returns the total bytes preallocated beyond the ends of all files.
     pub fn reserved(&self) -> u64 {
         let state = self.state.lock().unwrap();
-        let behind_end = |content: &Arc<Mutex<Content>>| {
+        let preallocated = |content: &Arc<Mutex<Content>>| {
             let content = content.lock().unwrap();
             content.reserved.saturating_sub(content.data.len() as u64)
         };
-        state.files.values().map(behind_end).sum()
+        state.files.values().map(preallocated).sum()
     }
 
     /// Limits the number of open files, like `ulimit -n`.
@@ -239,12 +237,12 @@ impl MemoryDisk {
         self.opens.load(Ordering::Relaxed)
     }
 
-    fn take_space(&self, wanted: usize) -> usize {
+    fn take_space(&self, requested: usize) -> usize {
         if !self.limited.load(Ordering::Relaxed) {
-            return wanted;
+            return requested;
         }
         let space = self.space.load(Ordering::Relaxed);
-        let granted = space.min(wanted as u64);
+        let granted = space.min(requested as u64);
         self.space.store(space - granted, Ordering::Relaxed);
         usize::try_from(granted).unwrap()
     }
@@ -266,9 +264,9 @@ impl Disk for MemoryDisk {
         }
         let mut state = self.state.lock().unwrap();
         let parent = path.parent().unwrap_or(Path::new("")).to_owned();
-        let makes = matches!(mode, OpenMode::Create | OpenMode::Truncate);
+        let creates = matches!(mode, OpenMode::Create | OpenMode::Truncate);
         if !state.files.contains_key(path) {
-            if !makes || !state.directories.contains(&parent) {
+            if !creates || !state.directories.contains(&parent) {
                 return Err(not_found(path));
             }
             state.files.insert(path.to_owned(), Arc::default());
@@ -375,7 +373,7 @@ impl Disk for MemoryDisk {
     }
 
     fn sync_dir(&self, path: &Path) -> io::Result<()> {
-        self.gate.pass(path);
+        self.gate.wait_if_armed(path);
         self.syncs.fetch_add(1, Ordering::Relaxed);
         Ok(())
     }
@@ -401,13 +399,13 @@ impl Disk for MemoryDisk {
         if state
             .locked
             .get(path)
-            .is_some_and(|held| held.load(Ordering::Relaxed))
+            .is_some_and(|is_locked| is_locked.load(Ordering::Relaxed))
         {
             return Err(io::ErrorKind::WouldBlock.into());
         }
-        let held = Arc::new(AtomicBool::new(true));
-        state.locked.insert(path.to_owned(), Arc::clone(&held));
-        Ok(Box::new(Guard(held)))
+        let is_locked = Arc::new(AtomicBool::new(true));
+        state.locked.insert(path.to_owned(), Arc::clone(&is_locked));
+        Ok(Box::new(Guard(is_locked)))
     }
 }
 
@@ -432,18 +430,16 @@ impl fmt::Debug for MemoryFile {
 }
 
 impl External for MemoryFile {
-    // RENAME local there bytes
-    // RENAME local left remaining
     fn read_exact_at(&self, buffer: &mut [u8], position: u64) -> io::Result<()> {
         let countdown = &self.disk.reads_until_failure;
-        let count_down = |left: u64| left.checked_sub(1);
+        let count_down = |remaining: u64| remaining.checked_sub(1);
         if countdown.fetch_update(Ordering::Relaxed, Ordering::Relaxed, count_down) == Ok(1) {
             return Err(io::Error::other("injected read error"));
         }
         let content = self.content.lock().unwrap();
         let start = usize::try_from(position).unwrap();
-        let there = content.data.get(start..start + buffer.len());
-        buffer.copy_from_slice(there.ok_or(io::ErrorKind::UnexpectedEof)?);
+        let bytes = content.data.get(start..start + buffer.len());
+        buffer.copy_from_slice(bytes.ok_or(io::ErrorKind::UnexpectedEof)?);
         Ok(())
     }
 
@@ -735,7 +731,7 @@ pub fn producer_batch(sequence: i32, id: i64) -> records::Batch {
         sequence,
     );
     builder.append(types::Timestamp(1000), None, Some(b"value"), &[]);
-    records::Batch::first(&builder.build()).unwrap()
+    records::Batch::parse_first(&builder.build()).unwrap()
 }
 
 pub fn batch(base: i64, values: &[&str], timestamp: i64) -> records::Batch {
@@ -748,7 +744,7 @@ pub fn batch(base: i64, values: &[&str], timestamp: i64) -> records::Batch {
             &[],
         );
     }
-    records::Batch::first(&builder.build()).unwrap()
+    records::Batch::parse_first(&builder.build()).unwrap()
 }
 
 /// Returns the offsets and values of all records. Panics on an incomplete or corrupt batch.
@@ -767,7 +763,3 @@ pub fn decode(bytes: bytes::Bytes) -> Vec<(i64, String)> {
     }
     values
 }
-// RENAME all wanted requested
-// RENAME all makes creates
-// RENAME all held is_locked
-// RENAME all behind_end preallocated

@@ -10,8 +10,7 @@ use types::Offset;
 use super::{Fixture, log_path, small_config};
 
 /// Returns a flushed log of two-record batches that spans two leader epochs.
-// RENAME filled flushed_log
-pub fn filled(batches: usize) -> Fixture {
+pub fn flushed_log(batches: usize) -> Fixture {
     let mut fixture = Fixture::new(small_config());
     for number in 0..batches {
         let epoch = if number < batches / 2 { 0 } else { 3 };
@@ -26,16 +25,16 @@ pub fn filled(batches: usize) -> Fixture {
 pub fn scrub(fixture: &mut Fixture, bytes: u64) -> (Vec<Range<Offset>>, u64) {
     let mut found = Vec::new();
     let mut read = 0;
-    let mut place: Option<ScrubPosition> = None;
+    let mut position: Option<ScrubPosition> = None;
     for _ in 0..10_000 {
-        let Some(slice) = fixture.log().begin_scrub(place, bytes).unwrap() else {
+        let Some(slice) = fixture.log().begin_scrub(position, bytes).unwrap() else {
             return (found, read);
         };
         slice.run().unwrap();
         let scrubbed = fixture.log().finish_scrub(&slice).unwrap();
-        found.extend(scrubbed.found);
+        found.extend(scrubbed.new_corrupt_offsets);
         read += scrubbed.bytes;
-        place = scrubbed.next;
+        position = scrubbed.next;
     }
     panic!("the scrub pass did not finish");
 }
@@ -47,8 +46,7 @@ pub fn segment_bases(fixture: &Fixture) -> Vec<i64> {
 }
 
 /// Reads the batches in `from..up_to` from an intact replica.
-// RENAME batches_of read_batches
-pub fn batches_of(intact: &mut Fixture, from: Offset, up_to: Offset) -> Vec<Batch> {
+pub fn read_batches(intact: &mut Fixture, from: Offset, up_to: Offset) -> Vec<Batch> {
     let request = ReadRequest {
         from,
         up_to,
@@ -66,7 +64,7 @@ pub fn repair_all(fixture: &mut Fixture, intact: &mut Fixture, batches_at_once: 
         let Some(range) = fixture.log().corrupt_ranges().first().cloned() else {
             return;
         };
-        let mut batches = batches_of(intact, range.start, range.end);
+        let mut batches = read_batches(intact, range.start, range.end);
         batches.truncate(batches_at_once);
         let repair = fixture.log().repair(range.start, &batches).unwrap();
         assert!(
@@ -83,13 +81,13 @@ pub fn repair_all(fixture: &mut Fixture, intact: &mut Fixture, batches_at_once: 
 pub fn repair_with_widening(
     fixture: &mut Fixture,
     intact: &mut Fixture,
-    moved: (usize, usize, usize),
+    case: (usize, usize, usize),
 ) {
     for _ in 0..100 {
         let Some(range) = fixture.log().corrupt_ranges().first().cloned() else {
             return;
         };
-        let batches = batches_of(intact, range.start, range.end);
+        let batches = read_batches(intact, range.start, range.end);
         match fixture.log().repair(range.start, &batches) {
             Ok(repair) => {
                 repair.file().sync_data().unwrap();
@@ -99,9 +97,7 @@ pub fn repair_with_widening(
         }
     }
     panic!(
-        "{moved:?}: {:?} is never repaired",
+        "{case:?}: {:?} is never repaired",
         fixture.log().corrupt_ranges()
     );
 }
-// RENAME all place position
-// RENAME all moved case

@@ -32,8 +32,7 @@ struct Target {
     version: i16,
 }
 
-// RENAME TARGET DEFAULT_TARGET
-const TARGET: Target = Target {
+const DEFAULT_TARGET: Target = Target {
     topic: TOPIC,
     partition: 0,
     acks: -1,
@@ -44,13 +43,13 @@ const TARGET: Target = Target {
 pub(super) fn run_cases(broker: &Broker) -> Result<Responses, Failure> {
     let bootstrap = &broker.bootstrap();
     create_topics(broker)?;
-    let mut answers = Vec::new();
+    let mut responses = Vec::new();
     for (name, target, batch) in cases() {
-        let answer =
-            produce(bootstrap, &target, batch).unwrap_or_else(|why| describe_io_error(&why));
-        answers.push((format!("batch, {name}"), answer));
+        let response =
+            produce(bootstrap, &target, batch).unwrap_or_else(|reason| describe_io_error(&reason));
+        responses.push((format!("batch, {name}"), response));
     }
-    Ok(answers)
+    Ok(responses)
 }
 
 /// Maps an I/O error to its golden file value: `closed`, or `silence` for a timeout.
@@ -88,11 +87,14 @@ fn create_topics(broker: &Broker) -> Result<(), Failure> {
     }
     // Retry until the new partitions have a leader.
     for topic in [TOPIC, COMPACTED] {
-        broker.lead(topic)?;
-        let target = Target { topic, ..TARGET };
-        let end = std::time::Instant::now() + std::time::Duration::from_secs(20);
-        while produce(bootstrap, &target, Some(keyed().build()))? != "NONE" {
-            if std::time::Instant::now() > end {
+        broker.take_leadership(topic)?;
+        let target = Target {
+            topic,
+            ..DEFAULT_TARGET
+        };
+        let deadline = std::time::Instant::now() + std::time::Duration::from_secs(20);
+        while produce(bootstrap, &target, Some(uncompressed_batch().build()))? != "NONE" {
+            if std::time::Instant::now() > deadline {
                 return Err(format!("{topic} has no leader"));
             }
             std::thread::sleep(std::time::Duration::from_millis(50));
@@ -151,8 +153,7 @@ fn batch(codec: Compression) -> BatchBuilder {
     batch
 }
 
-// RENAME keyed uncompressed_batch
-fn keyed() -> BatchBuilder {
+fn uncompressed_batch() -> BatchBuilder {
     batch(Compression::None)
 }
 
@@ -192,11 +193,11 @@ fn cases() -> Vec<Case> {
 }
 
 fn case(name: &str, batch: Bytes) -> Case {
-    (name.to_owned(), TARGET, Some(batch))
+    (name.to_owned(), DEFAULT_TARGET, Some(batch))
 }
 
 fn header_cases() -> Vec<Case> {
-    let good = keyed().build();
+    let good = uncompressed_batch().build();
     let mut wrong_crc = good.to_vec();
     wrong_crc[17] ^= 1;
     let count = |count: i32| patched(&good, 57, &count.to_be_bytes());
@@ -242,12 +243,12 @@ fn header_cases() -> Vec<Case> {
 }
 
 fn length_cases() -> Vec<Case> {
-    let good = keyed().build();
+    let good = uncompressed_batch().build();
     let length = |length: i32| patched(&good, 8, &length.to_be_bytes());
-    let real = i32::try_from(good.len() - 12).unwrap_or(0);
+    let actual_length = i32::try_from(good.len() - 12).unwrap_or(0);
     vec![
-        case("length one too long", length(real + 1)),
-        case("length one too short", length(real - 1)),
+        case("length one too long", length(actual_length + 1)),
+        case("length one too short", length(actual_length - 1)),
         case("length of a header only", length(49)),
         case("length less than a header", length(20)),
         case("length zero", length(0)),
@@ -265,7 +266,7 @@ fn length_cases() -> Vec<Case> {
         ),
         case("two batches", [good.clone(), good.clone()].concat().into()),
         case("no bytes at all", Bytes::new()),
-        ("null records".to_owned(), TARGET, None),
+        ("null records".to_owned(), DEFAULT_TARGET, None),
         case(
             "latest time that lies",
             patched(&good, 35, &1_i64.to_be_bytes()),
@@ -274,7 +275,7 @@ fn length_cases() -> Vec<Case> {
 }
 
 fn record_cases() -> Vec<Case> {
-    let good = keyed().build();
+    let good = uncompressed_batch().build();
     // Record layout: length, attributes, timestamp delta, offset delta, key, value, headers. Here,
     // each field before the key takes one byte.
     let record = HEADER_LEN;
@@ -314,7 +315,7 @@ fn record_cases() -> Vec<Case> {
             "a record without a key in a compacted topic".to_owned(),
             Target {
                 topic: COMPACTED,
-                ..TARGET
+                ..DEFAULT_TARGET
             },
             {
                 let mut keyless = BatchBuilder::new(Offset(0));
@@ -327,7 +328,7 @@ fn record_cases() -> Vec<Case> {
 }
 
 fn codec_cases() -> Vec<Case> {
-    let plain = keyed().build().slice(HEADER_LEN..);
+    let plain = uncompressed_batch().build().slice(HEADER_LEN..);
     let mut cases = Vec::new();
     for codec in [
         Compression::Gzip,
@@ -335,8 +336,11 @@ fn codec_cases() -> Vec<Case> {
         Compression::Lz4,
         Compression::Zstd,
     ] {
-        let named = |what: &str, body: &[u8]| {
-            case(&format!("{}, {what}", codec.name()), with_body(codec, body))
+        let codec_case = |description: &str, body: &[u8]| {
+            case(
+                &format!("{}, {description}", codec.name()),
+                with_body(codec, body),
+            )
         };
         let good = batch(codec).build().slice(HEADER_LEN..);
         let mut noise = good.to_vec();
@@ -344,13 +348,13 @@ fn codec_cases() -> Vec<Case> {
         for byte in noise.iter_mut().skip(middle) {
             *byte ^= 0x5a;
         }
-        cases.push(named("a good one", &good));
-        cases.push(named("nothing", &[]));
-        cases.push(named("plain records", &plain));
-        cases.push(named("noise from the first byte", &[0x9b; 50]));
-        cases.push(named("noise in the middle", &noise));
-        cases.push(named("cut short", &good[..middle]));
-        let mut endless = BatchBuilder::new(Offset(0)).compression(codec);
+        cases.push(codec_case("a good one", &good));
+        cases.push(codec_case("nothing", &[]));
+        cases.push(codec_case("plain records", &plain));
+        cases.push(codec_case("noise from the first byte", &[0x9b; 50]));
+        cases.push(codec_case("noise in the middle", &noise));
+        cases.push(codec_case("cut short", &good[..middle]));
+        let mut bomb = BatchBuilder::new(Offset(0)).compression(codec);
         for n in 0..4_u8 {
             // The header counts only the first three records. The fourth is a decompression bomb.
             let zeros = if n == 3 {
@@ -358,11 +362,11 @@ fn codec_cases() -> Vec<Case> {
             } else {
                 Vec::new()
             };
-            endless.append(now(), Some(b"k"), Some(&zeros), &[]);
+            bomb.append(now(), Some(b"k"), Some(&zeros), &[]);
         }
-        let endless = endless.build().slice(HEADER_LEN..);
-        if endless.len() < 1_000_000 {
-            cases.push(named("64 MiB behind the last record", &endless));
+        let bomb = bomb.build().slice(HEADER_LEN..);
+        if bomb.len() < 1_000_000 {
+            cases.push(codec_case("64 MiB behind the last record", &bomb));
         }
     }
     cases
@@ -393,58 +397,70 @@ fn producer_cases() -> Vec<Case> {
 }
 
 fn request_cases() -> Vec<Case> {
-    let good = keyed().build();
+    let good = uncompressed_batch().build();
     let to = |name: &str, target: Target| (name.to_owned(), target, Some(good.clone()));
     vec![
-        to("acks 2", Target { acks: 2, ..TARGET }),
-        to("acks -2", Target { acks: -2, ..TARGET }),
+        to(
+            "acks 2",
+            Target {
+                acks: 2,
+                ..DEFAULT_TARGET
+            },
+        ),
+        to(
+            "acks -2",
+            Target {
+                acks: -2,
+                ..DEFAULT_TARGET
+            },
+        ),
         to(
             "partition 99",
             Target {
                 partition: 99,
-                ..TARGET
+                ..DEFAULT_TARGET
             },
         ),
         to(
             "partition -1",
             Target {
                 partition: -1,
-                ..TARGET
+                ..DEFAULT_TARGET
             },
         ),
         to(
             "unknown topic",
             Target {
                 topic: "nobody-made-this",
-                ..TARGET
+                ..DEFAULT_TARGET
             },
         ),
         to(
             "bad topic name",
             Target {
                 topic: "not a name",
-                ..TARGET
+                ..DEFAULT_TARGET
             },
         ),
         to(
             "no topic name",
             Target {
                 topic: "",
-                ..TARGET
+                ..DEFAULT_TARGET
             },
         ),
         to(
             "an old version",
             Target {
                 version: OLD_VERSION,
-                ..TARGET
+                ..DEFAULT_TARGET
             },
         ),
         (
             "zstd in an old version".to_owned(),
             Target {
                 version: OLD_VERSION,
-                ..TARGET
+                ..DEFAULT_TARGET
             },
             Some(batch(Compression::Zstd).build()),
         ),
@@ -470,19 +486,19 @@ pub(super) fn write_canary(broker: &Broker) -> Result<(), Failure> {
         validate_only: false,
     };
     Connection::open(bootstrap)?.call(5, &request)?;
-    broker.lead(CANARY_TOPIC)?;
+    broker.take_leadership(CANARY_TOPIC)?;
     let target = Target {
         topic: CANARY_TOPIC,
-        ..TARGET
+        ..DEFAULT_TARGET
     };
     let mut stored = 0;
-    let end = std::time::Instant::now() + std::time::Duration::from_secs(20);
+    let deadline = std::time::Instant::now() + std::time::Duration::from_secs(20);
     while stored < CANARY_BATCHES {
-        let answer = produce(bootstrap, &target, Some(keyed().build()))?;
-        stored += usize::from(answer == "NONE");
-        if std::time::Instant::now() > end {
+        let response = produce(bootstrap, &target, Some(uncompressed_batch().build()))?;
+        stored += usize::from(response == "NONE");
+        if std::time::Instant::now() > deadline {
             return Err(format!(
-                "{stored} of {CANARY_BATCHES} batches were accepted: {answer}"
+                "{stored} of {CANARY_BATCHES} batches were accepted: {response}"
             ));
         }
     }
@@ -536,19 +552,10 @@ pub(super) fn verify_canary(bootstrap: &str) -> Result<(), Failure> {
         batch.verify_crc().map_err(|error| error.to_string())?;
         records += batch.header().record_count;
     }
-    let wanted = 3 * CANARY_BATCHES;
-    if usize::try_from(records) == Ok(wanted) {
+    let expected = 3 * CANARY_BATCHES;
+    if usize::try_from(records) == Ok(expected) {
         Ok(())
     } else {
-        Err(format!("{records} of {wanted} records are left"))
+        Err(format!("{records} of {expected} records are left"))
     }
 }
-// RENAME all what description
-// RENAME all named codec_case
-// RENAME all endless bomb
-// RENAME all wanted expected
-// RENAME all real actual_length
-// RENAME all end deadline
-// RENAME all why reason
-// RENAME all answer response
-// RENAME all answers responses

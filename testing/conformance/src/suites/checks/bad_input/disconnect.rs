@@ -29,16 +29,16 @@ pub(super) fn run(broker: &Broker) -> Result<(), Failure> {
     let mut clients = Vec::with_capacity(CLIENTS);
     for _ in 0..CLIENTS {
         let mut client = Connection::open(&broker.bootstrap())?;
-        client.send(11, &fetch())?;
+        client.send(11, &long_poll_request())?;
         clients.push(client);
     }
     // Connections are accepted in order, so this response proves that all earlier ones are open.
     Connection::open(&broker.bootstrap())?.call(0, &ApiVersionsRequest::default())?;
-    let waiting = open_files(process)?;
+    let waiting = count_open_files(process)?;
     drop(clients);
     let end = Instant::now() + CLOSE_TIMEOUT;
     loop {
-        let open = open_files(process)?;
+        let open = count_open_files(process)?;
         if open + CLIENTS <= waiting + SPARE_FILES {
             return Ok(());
         }
@@ -49,8 +49,7 @@ pub(super) fn run(broker: &Broker) -> Result<(), Failure> {
     }
 }
 
-// RENAME fetch long_poll_request
-fn fetch() -> FetchRequest {
+fn long_poll_request() -> FetchRequest {
     let partition = FetchPartition {
         current_leader_epoch: -1,
         partition_max_bytes: 1 << 20,
@@ -71,8 +70,7 @@ fn fetch() -> FetchRequest {
     }
 }
 
-// RENAME open_files count_open_files
-fn open_files(process: u32) -> Result<usize, Failure> {
+fn count_open_files(process: u32) -> Result<usize, Failure> {
     let path = format!("/proc/{process}/fd");
     fs::read_dir(&path)
         .map(Iterator::count)

@@ -10,15 +10,15 @@ use super::Responses;
 const RESPONSE_TIMEOUT: Duration = Duration::from_millis(1500);
 
 /// Sends each case on a new connection.
-// RENAME local answer run_case
 pub(super) fn run_cases(bootstrap: &str) -> Responses {
     let cases = cases();
-    let answer = |(name, bytes): &(&str, Vec<u8>)| {
+    let run_case = |(name, bytes): &(&str, Vec<u8>)| {
         let hang_up = name.contains("cut short");
-        let got = send_frame(bootstrap, bytes, hang_up).unwrap_or_else(|error| error.to_string());
-        (format!("frame, {name}"), got)
+        let outcome =
+            send_frame(bootstrap, bytes, hang_up).unwrap_or_else(|error| error.to_string());
+        (format!("frame, {name}"), outcome)
     };
-    cases.iter().map(answer).collect()
+    cases.iter().map(run_case).collect()
 }
 
 fn framed(body: &[u8]) -> Vec<u8> {
@@ -99,7 +99,7 @@ fn send_frame(bootstrap: &str, bytes: &[u8], hang_up: bool) -> std::io::Result<S
         stream.shutdown(Shutdown::Write)?;
     }
     let mut head = [0; 10];
-    let answer = match stream.read_exact(&mut head[..8]) {
+    let response = match stream.read_exact(&mut head[..8]) {
         Ok(()) => {
             // Only ApiVersions responses are inspected. Their error code follows the correlation
             // ID.
@@ -120,7 +120,5 @@ fn send_frame(bootstrap: &str, bytes: &[u8], hang_up: bool) -> std::io::Result<S
         }
         Err(_) => "closed".to_owned(),
     };
-    Ok(answer)
+    Ok(response)
 }
-// RENAME all got outcome
-// RENAME all answer response

@@ -52,21 +52,21 @@ impl Random {
 pub(super) fn run(broker: &mut Broker) -> Result<(), Failure> {
     let bootstrap = broker.bootstrap();
     batches::write_canary(broker)?;
-    let seeds = seeds()?;
-    let offered = Connection::open(&bootstrap)?.call(0, &ApiVersionsRequest::default())?;
+    let seeds = load_seed_corpus()?;
+    let api_versions = Connection::open(&bootstrap)?.call(0, &ApiVersionsRequest::default())?;
     let process = broker.process_id().ok_or("the broker is not running")?;
     let mut random = Random(4711);
     let mut before = None;
-    for offer in offered.api_keys {
-        let Some(key) = ApiKey::from_code(offer.api_key).filter(|key| *key != EXCLUDED_API) else {
+    for api in api_versions.api_keys {
+        let Some(key) = ApiKey::from_code(api.api_key).filter(|key| *key != EXCLUDED_API) else {
             continue;
         };
-        for version in offer.min_version..=offer.max_version {
+        for version in api.min_version..=api.max_version {
             let Some(bodies) = seeds.get(&(format!("{}Request", key.name()), version)) else {
                 continue;
             };
             fuzz_version(&bootstrap, key, version, bodies, &mut random)
-                .map_err(|why| format!("{} v{version}: {why}", key.name()))?;
+                .map_err(|reason| format!("{} v{version}: {reason}", key.name()))?;
         }
         // Take the baseline after the first API key, once buffers, threads and caches are
         // allocated.
@@ -84,8 +84,7 @@ pub(super) fn run(broker: &mut Broker) -> Result<(), Failure> {
 type Seeds = BTreeMap<(String, i16), Vec<Vec<u8>>>;
 
 /// Loads the seed corpus from the golden bytes written by Kafka's serializers.
-// RENAME seeds load_seed_corpus
-fn seeds() -> Result<Seeds, Failure> {
+fn load_seed_corpus() -> Result<Seeds, Failure> {
     let path = root().join("crates/formats/protocol/tests/golden.txt");
     let text = fs::read_to_string(&path).map_err(|error| format!("{}: {error}", path.display()))?;
     let mut seeds = Seeds::new();
@@ -134,12 +133,12 @@ fn fuzz_version(
         Ok(stream)
     };
     let mut stream = connect()?;
-    for turn in 0..REQUESTS_PER_VERSION {
-        let mut body = bodies[turn % bodies.len()].clone();
+    for attempt in 0..REQUESTS_PER_VERSION {
+        let mut body = bodies[attempt % bodies.len()].clone();
         corrupt(random, &mut body);
         let frame = framed(key, version, &body);
-        let answered = stream.write_all(&frame).is_ok() && discard_response(&mut stream);
-        if !answered {
+        let responded = stream.write_all(&frame).is_ok() && discard_response(&mut stream);
+        if !responded {
             stream = connect()?;
         }
     }
@@ -204,8 +203,3 @@ fn resident_kib(process: u32) -> Result<u64, Failure> {
         .and_then(|number| number.parse().ok())
         .ok_or(format!("{path} has no VmRSS"))
 }
-// RENAME all offered api_versions
-// RENAME all offer api
-// RENAME all answered responded
-// RENAME all turn attempt
-// RENAME all why reason

@@ -31,7 +31,7 @@ type Responses = Vec<(String, String)>;
 /// Runs all cases. The fuzzing and disconnect checks run only against Highwater.
 pub(super) fn suite(broker: &mut Broker) -> Vec<Outcome> {
     let mut outcomes =
-        compare(broker).unwrap_or_else(|why| vec![Outcome::of::<()>("bad input", Err(why))]);
+        compare(broker).unwrap_or_else(|reason| vec![Outcome::of::<()>("bad input", Err(reason))]);
     if broker.kind().is_highwater() {
         outcomes.push(Outcome::of(
             "bad input: damaged requests harm nothing",
@@ -55,72 +55,73 @@ fn read_golden(name: &str) -> Result<BTreeMap<String, String>, Failure> {
     let lines = text.lines().filter(|line| !line.starts_with('#'));
     Ok(lines
         .filter_map(|line| line.split_once(": "))
-        .map(|(sent, got)| (sent.to_owned(), got.to_owned()))
+        .map(|(case, actual)| (case.to_owned(), actual.to_owned()))
         .collect())
 }
 
 /// Rewrites the golden file. For a three-broker cluster, only the differences from a single broker
 /// are written.
-fn update_golden(answers: &Responses, is_multi_broker: bool) -> Result<(), Failure> {
-    let (name, known) = match is_multi_broker {
+fn update_golden(responses: &Responses, is_multi_broker: bool) -> Result<(), Failure> {
+    let (name, baseline) = match is_multi_broker {
         true => (THREE_BROKER_FILE, read_golden(SINGLE_BROKER_FILE)?),
         false => (SINGLE_BROKER_FILE, BTreeMap::new()),
     };
-    let differ = answers
+    let differing = responses
         .iter()
-        .filter(|(sent, got)| known.get(sent) != Some(got));
-    let lines: String = differ
-        .map(|(sent, got)| format!("{sent}: {got}\n"))
+        .filter(|(case, actual)| baseline.get(case) != Some(actual));
+    let lines: String = differing
+        .map(|(case, actual)| format!("{case}: {actual}\n"))
         .collect();
     fs::write(golden_path(name), lines).map_err(|error| error.to_string())
 }
 
 fn compare(broker: &Broker) -> Result<Vec<Outcome>, Failure> {
-    let mut answers = frames::run_cases(&broker.bootstrap());
-    answers.extend(batches::run_cases(broker)?);
-    answers.extend(requests::run_cases(broker)?);
+    let mut responses = frames::run_cases(&broker.bootstrap());
+    responses.extend(batches::run_cases(broker)?);
+    responses.extend(requests::run_cases(broker)?);
     let is_kafka = !broker.kind().is_highwater();
-    let among = broker.is_in_cluster();
+    let is_multi_broker = broker.is_in_cluster();
     if is_kafka && std::env::var_os("UPDATE_GOLDEN").is_some() {
-        update_golden(&answers, among)?;
+        update_golden(&responses, is_multi_broker)?;
     }
-    let mut wanted = read_golden(SINGLE_BROKER_FILE)?;
-    if among {
-        wanted.extend(read_golden(THREE_BROKER_FILE)?);
+    let mut expected = read_golden(SINGLE_BROKER_FILE)?;
+    if is_multi_broker {
+        expected.extend(read_golden(THREE_BROKER_FILE)?);
     }
     if !is_kafka {
-        wanted.extend(read_golden("bad-input-ours.txt")?);
+        expected.extend(read_golden("bad-input-ours.txt")?);
     }
-    let outcome = |(sent, got): &(String, String)| {
-        let wanted = wanted
-            .get(sent)
+    let outcome = |(case, actual): &(String, String)| {
+        let expected = expected
+            .get(case)
             .map_or("(no golden response)", String::as_str);
-        let same = got == wanted || !is_kafka && only_adds_error_messages(got, wanted);
+        let same = actual == expected || !is_kafka && only_adds_error_messages(actual, expected);
         Outcome::of(
-            format!("bad input: {sent}"),
-            expect(same, format!("got {got}, expected {wanted}")),
+            format!("bad input: {case}"),
+            expect(same, format!("got {actual}, expected {expected}")),
         )
     };
-    Ok(answers.iter().map(outcome).collect())
+    Ok(responses.iter().map(outcome).collect())
 }
 
 /// Returns whether the responses differ only in error messages that Kafka leaves null or empty.
-fn only_adds_error_messages(got: &str, wanted: &str) -> bool {
+fn only_adds_error_messages(actual: &str, expected: &str) -> bool {
     const FIELD: &str = "error_message: ";
-    // RENAME SAID MASKED_MESSAGE
-    const SAID: &str = "Some(\"said\")";
-    let (got, wanted) = (got.split(FIELD), wanted.split(FIELD));
+    const MASKED_MESSAGE: &str = "Some(\"said\")";
+    let (actual, expected) = (actual.split(FIELD), expected.split(FIELD));
     let mut is_error = false;
-    got.clone().count() == wanted.clone().count()
-        && got.zip(wanted).all(|(got, wanted)| {
-            let silent = ["None", "Some(\"\")"];
-            let rest = got.strip_prefix(SAID).filter(|_| is_error);
-            let more = rest.is_some_and(|rest| {
-                let mut silences = silent.iter().filter_map(|it| wanted.strip_prefix(it));
-                silences.any(|wanted| wanted == rest)
+    actual.clone().count() == expected.clone().count()
+        && actual.zip(expected).all(|(actual, expected)| {
+            let empty_messages = ["None", "Some(\"\")"];
+            let rest = actual.strip_prefix(MASKED_MESSAGE).filter(|_| is_error);
+            let adds_message = rest.is_some_and(|rest| {
+                let mut remainders = empty_messages
+                    .iter()
+                    .filter_map(|it| expected.strip_prefix(it));
+                remainders.any(|expected| expected == rest)
             });
-            is_error = !got.trim_end().ends_with("error_code: 0,");
-            more || got == wanted
+            is_error = !actual.trim_end().ends_with("error_code: 0,");
+            adds_message || actual == expected
         })
 }
 
@@ -130,43 +131,33 @@ mod tests {
 
     #[test]
     fn error_message_is_allowed_where_kafka_has_none() {
-        let answer = |code: i16, message: &str| {
+        let response = |code: i16, message: &str| {
             format!("R {{ error_code: {code}, error_message: {message}, name: 1 }}")
         };
-        let (said, none, empty) = ("Some(\"said\")", "None", "Some(\"\")");
-        assert!(only_adds_error_messages(&answer(3, said), &answer(3, none)));
+        let (masked, none, empty) = ("Some(\"said\")", "None", "Some(\"\")");
         assert!(only_adds_error_messages(
-            &answer(3, said),
-            &answer(3, empty)
+            &response(3, masked),
+            &response(3, none)
+        ));
+        assert!(only_adds_error_messages(
+            &response(3, masked),
+            &response(3, empty)
         ));
         assert!(!only_adds_error_messages(
-            &answer(3, none),
-            &answer(3, said)
+            &response(3, none),
+            &response(3, masked)
         ));
         assert!(!only_adds_error_messages(
-            &answer(3, none),
-            &answer(3, empty)
+            &response(3, none),
+            &response(3, empty)
         ));
         assert!(!only_adds_error_messages(
-            &answer(0, said),
-            &answer(0, none)
+            &response(0, masked),
+            &response(0, none)
         ));
         assert!(!only_adds_error_messages(
-            &answer(4, said),
-            &answer(3, none)
+            &response(4, masked),
+            &response(3, none)
         ));
     }
 }
-// RENAME all known baseline
-// RENAME all sent case
-// RENAME all got actual
-// RENAME all among is_multi_broker
-// RENAME all wanted expected
-// RENAME all silent empty_messages
-// RENAME all silences remainders
-// RENAME all more adds_message
-// RENAME all said masked
-// RENAME all differ differing
-// RENAME all why reason
-// RENAME all answer response
-// RENAME all answers responses

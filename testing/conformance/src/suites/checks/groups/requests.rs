@@ -63,9 +63,9 @@ pub(super) fn create_topic(bootstrap: &str) -> Result<Uuid, Failure> {
         topics: Some(vec![name]),
         ..MetadataRequest::default()
     };
-    let begun = Instant::now();
-    while begun.elapsed() < Duration::from_secs(20) {
-        let found = connection.call(4, &find)?;
+    let start = Instant::now();
+    while start.elapsed() < Duration::from_secs(20) {
+        let coordinator = connection.call(4, &find)?;
         let reported = connection.call(12, &metadata)?;
         let topic = reported
             .topics
@@ -73,7 +73,10 @@ pub(super) fn create_topic(bootstrap: &str) -> Result<Uuid, Failure> {
             .filter(|topic| topic.error_code == 0 && !topic.partitions.is_empty());
         if let (Some(topic), Some(0)) = (
             topic,
-            found.coordinators.first().map(|found| found.error_code),
+            coordinator
+                .coordinators
+                .first()
+                .map(|coordinator| coordinator.error_code),
         ) {
             return Ok(topic.topic_id);
         }
@@ -113,14 +116,15 @@ pub(super) fn sync(
     group: &str,
     member: &str,
     generation: i32,
-    given: &[(&str, &str)],
+    member_assignments: &[(&str, &str)],
 ) -> SyncGroupRequest {
-    let assignments = given
-        .iter()
-        .map(|(member, assignment)| SyncGroupRequestAssignment {
-            member_id: text(member),
-            assignment: Bytes::copy_from_slice(assignment.as_bytes()),
-        });
+    let assignments =
+        member_assignments
+            .iter()
+            .map(|(member, assignment)| SyncGroupRequestAssignment {
+                member_id: text(member),
+                assignment: Bytes::copy_from_slice(assignment.as_bytes()),
+            });
     SyncGroupRequest {
         group_id: text(group),
         generation_id: generation,
@@ -148,7 +152,7 @@ pub(super) fn leave(
     group: &str,
     members: &[(&str, Option<&str>)],
 ) -> LeaveGroupRequest {
-    let named = members.iter().map(|(member, instance)| MemberIdentity {
+    let identities = members.iter().map(|(member, instance)| MemberIdentity {
         member_id: text(member),
         group_instance_id: instance.map(text),
         reason: None,
@@ -164,7 +168,11 @@ pub(super) fn leave(
                 .map(|(member, _)| text(member))
                 .unwrap_or_default()
         },
-        members: if batched { named.collect() } else { Vec::new() },
+        members: if batched {
+            identities.collect()
+        } else {
+            Vec::new()
+        },
     }
 }
 
@@ -259,7 +267,3 @@ pub(super) fn delete_offset(group: &str, topic: &str, partition: i32) -> OffsetD
         topics,
     }
 }
-// RENAME all given member_assignments
-// RENAME all named identities
-// RENAME all begun start
-// RENAME all found coordinator

@@ -28,10 +28,10 @@ impl Fixture {
     where
         R::Response: fmt::Debug,
     {
-        let answer = self.connection.call(version, request)?;
+        let response = self.connection.call(version, request)?;
         self.transcript
-            .note(&format!("{} v{version} {case}", R::KEY.name()), &answer);
-        Ok(answer)
+            .note(&format!("{} v{version} {case}", R::KEY.name()), &response);
+        Ok(response)
     }
 
     /// Joins a group, retrying with the assigned member ID after `MEMBER_ID_REQUIRED`.
@@ -46,11 +46,11 @@ impl Fixture {
         if first.error_code != MEMBER_ID_REQUIRED {
             return Ok(first);
         }
-        let named = JoinGroupRequest {
+        let retry = JoinGroupRequest {
             member_id: first.member_id,
             ..request.clone()
         };
-        self.record("with the id", version, &named)
+        self.record("with the id", version, &retry)
     }
 
     fn describe(&mut self, version: i16, group: &str) -> Result<(), Failure> {
@@ -80,11 +80,11 @@ pub(super) fn missing_groups(fixture: &mut Fixture) -> Result<(), Failure> {
                 coordinator_keys: vec![text("g")],
                 ..Default::default()
             };
-            let found = fixture.connection.call(version, &find)?;
-            let codes: Vec<i16> = found
+            let coordinator = fixture.connection.call(version, &find)?;
+            let codes: Vec<i16> = coordinator
                 .coordinators
                 .iter()
-                .map(|found| found.error_code)
+                .map(|coordinator| coordinator.error_code)
                 .collect();
             fixture.transcript.note(
                 &format!("coordinator of kind {key_type} v{version}"),
@@ -135,26 +135,26 @@ pub(super) fn offsets(fixture: &mut Fixture) -> Result<(), Failure> {
     let large = "x".repeat(5000);
     for version in 2..=10 {
         let group = format!("offsets-{version}");
-        let stranger = (group.as_str(), "", -1);
+        let non_member = (group.as_str(), "", -1);
         fixture.record(
             "simple",
             version,
-            &commit(version, topic, stranger, (0, 7, "meta")),
+            &commit(version, topic, non_member, (0, 7, "meta")),
         )?;
         fixture.record(
             "no such partition",
             version,
-            &commit(version, topic, stranger, (99, 7, "meta")),
+            &commit(version, topic, non_member, (99, 7, "meta")),
         )?;
         fixture.record(
             "no such topic",
             version,
-            &commit(version, none, stranger, (0, 7, "meta")),
+            &commit(version, none, non_member, (0, 7, "meta")),
         )?;
         fixture.record(
             "too large",
             version,
-            &commit(version, topic, stranger, (0, 8, &large)),
+            &commit(version, topic, non_member, (0, 8, &large)),
         )?;
         fixture.record(
             "no such group",
@@ -261,16 +261,24 @@ fn sync_member(
     member: &str,
 ) -> Result<(), Failure> {
     let topic = Some(fixture.topic_id);
-    let commits = (version + 1).clamp(2, 10);
-    let syncs = version.min(5);
+    let commit_version = (version + 1).clamp(2, 10);
+    let sync_version = version.min(5);
     fixture.record(
         "before sync",
-        commits,
-        &commit(commits, topic, (group, member, 1), (0, 1, "")),
+        commit_version,
+        &commit(commit_version, topic, (group, member, 1), (0, 1, "")),
     )?;
-    fixture.record("old generation", syncs, &sync(syncs, group, member, 9, &[]))?;
-    fixture.record("stranger", syncs, &sync(syncs, group, "zz", 1, &[]))?;
-    if syncs == 5 {
+    fixture.record(
+        "old generation",
+        sync_version,
+        &sync(sync_version, group, member, 9, &[]),
+    )?;
+    fixture.record(
+        "stranger",
+        sync_version,
+        &sync(sync_version, group, "zz", 1, &[]),
+    )?;
+    if sync_version == 5 {
         let good = sync(5, group, member, 1, &[]);
         fixture.record(
             "other type",
@@ -291,10 +299,14 @@ fn sync_member(
     }
     fixture.record(
         "leader",
-        syncs,
-        &sync(syncs, group, member, 1, &[(member, "all")]),
+        sync_version,
+        &sync(sync_version, group, member, 1, &[(member, "all")]),
     )?;
-    fixture.record("again", syncs, &sync(syncs, group, member, 1, &[]))?;
+    fixture.record(
+        "again",
+        sync_version,
+        &sync(sync_version, group, member, 1, &[]),
+    )?;
     Ok(())
 }
 
@@ -305,7 +317,7 @@ fn use_stable_group(
     member: &str,
 ) -> Result<(), Failure> {
     let topic = Some(fixture.topic_id);
-    let commits = (version + 1).clamp(2, 10);
+    let commit_version = (version + 1).clamp(2, 10);
     for (generation, id) in [(1, member), (2, member), (1, "zz")] {
         fixture.record(
             "heartbeat",
@@ -316,8 +328,8 @@ fn use_stable_group(
     for (generation, id) in [(1, member), (2, member), (1, "zz"), (-1, ""), (-1, member)] {
         fixture.record(
             "commit",
-            commits,
-            &commit(commits, topic, (group, id, generation), (0, 5, "")),
+            commit_version,
+            &commit(commit_version, topic, (group, id, generation), (0, 5, "")),
         )?;
     }
     fixture.describe(version.min(6), group)?;
@@ -336,11 +348,11 @@ fn leave_group(
     group: &str,
     member: &str,
 ) -> Result<(), Failure> {
-    let leaves = version.min(5);
+    let leave_version = version.min(5);
     fixture.record(
         "both",
-        leaves,
-        &leave(leaves, group, &[("zz", None), (member, None)]),
+        leave_version,
+        &leave(leave_version, group, &[("zz", None), (member, None)]),
     )?;
     fixture.describe(version.min(6), group)?;
     fixture.record("after", version.min(4), &heartbeat(group, member, 1))?;
@@ -422,11 +434,11 @@ pub(super) fn rebalance(fixture: &mut Fixture) -> Result<(), Failure> {
             ..join(group, "")
         },
     )?;
-    let mut strange = join(group, "");
-    for protocol in &mut strange.protocols {
+    let mut mismatched = join(group, "");
+    for protocol in &mut mismatched.protocols {
         protocol.name = text("strange");
     }
-    fixture.record("other protocol", 9, &strange)?;
+    fixture.record("other protocol", 9, &mismatched)?;
     let b = fixture
         .record("second", 9, &join(group, ""))?
         .member_id
@@ -447,14 +459,14 @@ pub(super) fn rebalance(fixture: &mut Fixture) -> Result<(), Failure> {
     fixture.record("preparing", 5, &list("preparingREBALANCE"))?;
     let first = fixture.connection.call(9, &join(group, &a))?;
     let second = other.receive::<JoinGroupRequest>(9)?;
-    for (who, joined) in [("first", &first), ("second", &second)] {
-        let said = (
+    for (label, joined) in [("first", &first), ("second", &second)] {
+        let summary = (
             joined.error_code,
             joined.generation_id,
             joined.members.len(),
             joined.leader == joined.member_id,
         );
-        fixture.transcript.note(who, &said);
+        fixture.transcript.note(label, &summary);
     }
     other.send(5, &sync(5, group, &b, 2, &[]))?;
     sleep(Duration::from_millis(300));
@@ -488,11 +500,11 @@ pub(super) fn deletion(fixture: &mut Fixture) -> Result<(), Failure> {
         fixture.transcript.note(&format!("list v{version}"), &list);
     }
     for (state, kind) in [("stable", ""), ("", "consumer"), ("", "what")] {
-        let filter = |text_: &str| {
-            if text_.is_empty() {
+        let filter = |value: &str| {
+            if value.is_empty() {
                 Vec::new()
             } else {
-                vec![text(text_)]
+                vec![text(value)]
             }
         };
         let request = ListGroupsRequest {
@@ -517,14 +529,3 @@ pub(super) fn deletion(fixture: &mut Fixture) -> Result<(), Failure> {
     )?;
     Ok(())
 }
-// RENAME all named retry
-// RENAME all found coordinator
-// RENAME all stranger non_member
-// RENAME all commits commit_version
-// RENAME all syncs sync_version
-// RENAME all leaves leave_version
-// RENAME all who label
-// RENAME all said summary
-// RENAME all strange mismatched
-// RENAME all text_ value
-// RENAME all answer response

@@ -1,6 +1,6 @@
 //! Generates admin requests for topics, brokers and their configs.
 
-use super::{Random, random_partition, random_partitions, topic};
+use super::{Random, random_partition, random_partitions, random_topic};
 use crate::suites::differential::spec::{ConfigChange, ConfigEntry, ConfigResource, RequestSpec};
 
 /// A config name, its valid values and its invalid values.
@@ -106,10 +106,8 @@ const BROKER_CONFIGS: [ConfigValues; 24] = [
 ];
 
 /// Picks a config and a value, which is usually valid.
-// RENAME setting random_config
-// RENAME local of configs
-fn setting(random: &mut Random, of: &[ConfigValues]) -> ConfigEntry {
-    let (name, good, bad) = random.choose(of);
+fn random_config(random: &mut Random, configs: &[ConfigValues]) -> ConfigEntry {
+    let (name, good, bad) = random.choose(configs);
     let value = match good.is_empty() || random.percent(6) {
         true => random.choose(bad),
         false => random.choose(good),
@@ -124,7 +122,7 @@ pub(super) fn create_topic(random: &mut Random, topic: u8) -> RequestSpec {
         0
     };
     let mut settings: Vec<_> = (0..count)
-        .map(|_| setting(random, &TOPIC_CONFIGS))
+        .map(|_| random_config(random, &TOPIC_CONFIGS))
         .collect();
     settings.sort();
     settings.dedup_by_key(|(name, _)| *name);
@@ -138,43 +136,42 @@ pub(super) fn create_topic(random: &mut Random, topic: u8) -> RequestSpec {
     }
 }
 
-// RENAME local of resource
 pub(super) fn request(random: &mut Random) -> RequestSpec {
     match random.below(20) {
         0 => {
-            let topic = topic(random);
+            let topic = random_topic(random);
             create_topic(random, topic)
         }
         1 => RequestSpec::DeleteTopics {
-            topics: topics(random),
+            topics: random_topics(random),
             by_id: random.percent(50),
         },
         2 | 3 => RequestSpec::CreatePartitions {
-            topic: topic(random),
+            topic: random_topic(random),
             count: random.choose_mostly(&[2, 3, 4], &[0, -1, 1]),
             assignments: Vec::new(),
             validate_only: random.percent(10),
         },
         4..14 => read_only_request(random),
         14..19 => {
-            let of = (0..resource_count(random)).map(|_| {
-                let (of, settings) = target(random);
-                let changes = (0..=random.below(2)).map(|_| change(random, settings));
-                (of, changes.collect())
+            let resource = (0..resource_count(random)).map(|_| {
+                let (resource, settings) = random_resource(random);
+                let changes = (0..=random.below(2)).map(|_| random_change(random, settings));
+                (resource, changes.collect())
             });
             RequestSpec::IncrementalAlterConfigs {
-                resources: of.collect(),
+                resources: resource.collect(),
                 validate_only: random.percent(10),
             }
         }
         _ => {
-            let of = (0..resource_count(random)).map(|_| {
-                let (of, settings) = target(random);
-                let settings = (0..random.below(3)).map(|_| setting(random, settings));
-                (of, settings.collect())
+            let resource = (0..resource_count(random)).map(|_| {
+                let (resource, settings) = random_resource(random);
+                let settings = (0..random.below(3)).map(|_| random_config(random, settings));
+                (resource, settings.collect())
             });
             RequestSpec::AlterConfigs {
-                resources: of.collect(),
+                resources: resource.collect(),
                 validate_only: random.percent(10),
             }
         }
@@ -185,12 +182,12 @@ pub(super) fn request(random: &mut Random) -> RequestSpec {
 pub(super) fn read_only_request(random: &mut Random) -> RequestSpec {
     match random.below(10) {
         0..4 => RequestSpec::Metadata {
-            topics: (!random.percent(20)).then(|| topics(random)),
+            topics: (!random.percent(20)).then(|| random_topics(random)),
             by_id: random.percent(40),
             operations: random.percent(30),
         },
         4 => RequestSpec::DescribePartitions {
-            topics: topics(random),
+            topics: random_topics(random),
             limit: random.choose_mostly(&[2000, 1, 2], &[0, -1]),
             cursor: random.percent(30).then(|| random_partition(random)),
         },
@@ -202,11 +199,10 @@ pub(super) fn read_only_request(random: &mut Random) -> RequestSpec {
     }
 }
 
-// RENAME topics random_topics
-fn topics(random: &mut Random) -> Vec<u8> {
+fn random_topics(random: &mut Random) -> Vec<u8> {
     let mut topics: Vec<u8> = random_partitions(random)
         .iter()
-        .map(|place| place.topic)
+        .map(|partition| partition.topic)
         .collect();
     topics.dedup();
     topics
@@ -217,10 +213,9 @@ fn resource_count(random: &mut Random) -> usize {
     random.choose(&[1, 1, 1, 2])
 }
 
-// RENAME target random_resource
-fn target(random: &mut Random) -> (ConfigResource, &'static [ConfigValues]) {
+fn random_resource(random: &mut Random) -> (ConfigResource, &'static [ConfigValues]) {
     match random.below(20) {
-        0..13 => (ConfigResource::Topic(topic(random)), &TOPIC_CONFIGS),
+        0..13 => (ConfigResource::Topic(random_topic(random)), &TOPIC_CONFIGS),
         13..16 => (ConfigResource::Cluster, &BROKER_CONFIGS),
         16..19 => (
             ConfigResource::Broker(random.choose_mostly(&[0], &[-1])),
@@ -233,9 +228,8 @@ fn target(random: &mut Random) -> (ConfigResource, &'static [ConfigValues]) {
     }
 }
 
-// RENAME change random_change
-fn change(random: &mut Random, settings: &[ConfigValues]) -> ConfigChange {
-    let (name, value) = setting(random, settings);
+fn random_change(random: &mut Random, settings: &[ConfigValues]) -> ConfigChange {
+    let (name, value) = random_config(random, settings);
     let operation = random.choose_mostly(&[0, 0, 0, 1], &[2, 3]);
     ConfigChange {
         name,
@@ -244,18 +238,16 @@ fn change(random: &mut Random, settings: &[ConfigValues]) -> ConfigChange {
     }
 }
 
-// RENAME local of resource
 fn describe_configs(random: &mut Random) -> RequestSpec {
-    let (of, settings) = target(random);
+    let (resource, settings) = random_resource(random);
     let names = random.percent(80).then(|| {
         let names = (0..=random.below(3)).map(|_| random.choose(settings).0);
         names.collect()
     });
     RequestSpec::DescribeConfigs {
-        resource: of,
+        resource,
         names,
         synonyms: random.percent(60),
         documentation: random.percent(10),
     }
 }
-// RENAME all place partition

@@ -10,34 +10,32 @@ const PROTOCOLS: [&[&str]; 3] = [
     &["roundrobin", "range"],
 ];
 
-// RENAME number random_number
-fn number(random: &mut Random, end: usize) -> u8 {
+fn random_number(random: &mut Random, end: usize) -> u8 {
     u8::try_from(random.below(end)).unwrap_or(0)
 }
 
 fn random_member(random: &mut Random) -> MemberRef {
     MemberRef {
-        group: number(random, 2),
-        index: number(random, 4),
+        group: random_number(random, 2),
+        index: random_number(random, 4),
     }
 }
 
-// RENAME groups random_groups
-fn groups(random: &mut Random) -> Vec<u8> {
+fn random_groups(random: &mut Random) -> Vec<u8> {
     match random.percent(20) {
         true => vec![0, 1],
-        false => vec![number(random, 3)],
+        false => vec![random_number(random, 3)],
     }
 }
 
 pub(super) fn join(random: &mut Random) -> Join {
     let expires = random.percent(5);
-    let who = random_member(random);
+    let member = random_member(random);
     Join {
-        member: who,
+        member,
         // Static members need version 5 or later. Without the instance ID, each join would add a
         // member, and the group would wait for the earlier ones.
-        version: match who.is_static() {
+        version: match member.is_static() {
             true => random.version(5, 9),
             false => random.version(0, 9),
         },
@@ -59,14 +57,14 @@ pub(super) fn request(random: &mut Random) -> GroupRequest {
             GroupRequest::Heartbeat(random_member(random), random.choose_mostly(&[0], &[1, -1]))
         }
         2 | 3 => {
-            let who = random_member(random);
+            let member = random_member(random);
             let other = MemberRef {
-                index: (who.index + 1) % 4,
-                ..who
+                index: (member.index + 1) % 4,
+                ..member
             };
             GroupRequest::Leave(match random.percent(20) {
-                true => vec![who, other],
-                false => vec![who],
+                true => vec![member, other],
+                false => vec![member],
             })
         }
         4..8 => GroupRequest::Commit {
@@ -74,15 +72,15 @@ pub(super) fn request(random: &mut Random) -> GroupRequest {
             generation_delta: random.choose_mostly(&[0], &[1, -1]),
             offsets: random_partitions(random)
                 .into_iter()
-                .map(|place| (place, random.choose_mostly(&[0, 5, 1 << 40], &[-1, -5])))
+                .map(|partition| (partition, random.choose_mostly(&[0, 5, 1 << 40], &[-1, -5])))
                 .collect(),
             metadata: random.choose_mostly(&[None, Some("")], &[Some("some text")]),
         },
         8 => GroupRequest::DeleteOffsets {
-            group: number(random, 3),
+            group: random_number(random, 3),
             partitions: vec![random_partition(random)],
         },
-        9 => GroupRequest::Delete(groups(random)),
+        9 => GroupRequest::Delete(random_groups(random)),
         _ => read_only_request(random),
     }
 }
@@ -90,9 +88,9 @@ pub(super) fn request(random: &mut Random) -> GroupRequest {
 /// Returns a read-only request.
 pub(super) fn read_only_request(random: &mut Random) -> GroupRequest {
     match random.below(6) {
-        0 => GroupRequest::FindCoordinator(groups(random)),
+        0 => GroupRequest::FindCoordinator(random_groups(random)),
         1 => GroupRequest::Describe {
-            groups: groups(random),
+            groups: random_groups(random),
             operations: random.percent(30),
         },
         2 => GroupRequest::List(random.choose(&[
@@ -102,10 +100,8 @@ pub(super) fn read_only_request(random: &mut Random) -> GroupRequest {
             vec!["Odd"],
         ])),
         _ => GroupRequest::FetchOffsets {
-            group: number(random, 3),
+            group: random_number(random, 3),
             partitions: random.percent(60).then(|| random_partitions(random)),
         },
     }
 }
-// RENAME all who member
-// RENAME all place partition

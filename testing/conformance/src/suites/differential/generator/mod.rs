@@ -22,8 +22,7 @@ use super::spec::{
 };
 
 /// Minimum number of steps in a sequence.
-// RENAME STEPS MIN_STEPS
-const STEPS: usize = 40;
+const MIN_STEPS: usize = 40;
 const CLIENTS: usize = 3;
 
 /// Returns the sequence for `seed`. Multi-broker topologies get explicit replica assignments and
@@ -36,15 +35,15 @@ pub(crate) fn sequence(seed: u64, topology: Topology) -> Vec<Step> {
             send(&mut random, topology, spec)
         })
         .collect();
-    while steps.len() < STEPS {
+    while steps.len() < MIN_STEPS {
         match random.below(100) {
             0..6 => steps.push(Step::Join(groups::join(&mut random))),
-            6..11 => steps.push(corrupted(&mut random)),
-            11..14 => steps.extend(pipelined(&mut random, topology)),
+            6..11 => steps.push(corrupted_step(&mut random)),
+            11..14 => steps.extend(pipelined_steps(&mut random, topology)),
             14..17 => steps.extend(transaction(&mut random)),
             17..20 => {
-                let (version, ask) = transactions::request(&mut random);
-                steps.push(transaction_step(&mut random, version, ask));
+                let (version, request_spec) = transactions::request(&mut random);
+                steps.push(transaction_step(&mut random, version, request_spec));
             }
             _ => {
                 let spec = any_request(&mut random);
@@ -78,12 +77,11 @@ fn keep_session_versions(steps: &mut [Step]) {
 }
 
 /// Returns the API keys that generated sequences cover.
-// RENAME keys covered_api_keys
-pub(crate) fn keys() -> BTreeSet<i16> {
+pub(crate) fn covered_api_keys() -> BTreeSet<i16> {
     let steps = (0..2000).flat_map(|seed| sequence(seed, alternating_topology(seed)));
-    let asks = steps.filter_map(|step| step.spec().map(|ask| ask.key() as i16));
+    let specs = steps.filter_map(|step| step.spec().map(|request_spec| request_spec.key() as i16));
     let members = [ApiKey::JoinGroup, ApiKey::SyncGroup].map(|key| key as i16);
-    asks.chain(members).collect()
+    specs.chain(members).collect()
 }
 
 fn alternating_topology(seed: u64) -> Topology {
@@ -97,7 +95,7 @@ fn alternating_topology(seed: u64) -> Topology {
 fn send(random: &mut Random, topology: Topology, spec: RequestSpec) -> Step {
     let client = u8::try_from(random.below(CLIENTS)).unwrap_or(0);
     let spec = adapt_to_topology(random, topology, spec);
-    let broker = broker(random, std::slice::from_ref(&spec));
+    let broker = random_broker(random, std::slice::from_ref(&spec));
     send_step(random, spec, (client, broker))
 }
 
@@ -110,8 +108,9 @@ fn adapt_to_topology(random: &mut Random, topology: Topology, spec: RequestSpec)
 
 /// Returns the steps of one transaction.
 fn transaction(random: &mut Random) -> Vec<Step> {
-    let asks = transactions::transaction(random).into_iter();
-    asks.map(|(version, ask)| transaction_step(random, version, ask))
+    let specs = transactions::transaction(random).into_iter();
+    specs
+        .map(|(version, request_spec)| transaction_step(random, version, request_spec))
         .collect()
 }
 
@@ -126,8 +125,7 @@ fn transaction_step(random: &mut Random, version: i16, spec: TransactionRequest)
 }
 
 /// Picks a random broker, or broker 0 if a request alters its configs.
-// RENAME broker random_broker
-fn broker(random: &mut Random, specs: &[RequestSpec]) -> usize {
+fn random_broker(random: &mut Random, specs: &[RequestSpec]) -> usize {
     match specs.iter().any(RequestSpec::is_for_one_broker) {
         true => 0,
         false => random.below(6),
@@ -136,12 +134,12 @@ fn broker(random: &mut Random, specs: &[RequestSpec]) -> usize {
 
 fn send_step(random: &mut Random, spec: RequestSpec, (client, broker): (u8, usize)) -> Step {
     let version = match (&spec, client) {
-        _ if random.percent(5) => version(random, spec.key()),
+        _ if random.percent(5) => random_version(random, spec.key()),
         // A fetch session uses either topic names or topic IDs, depending on the version that
         // created it.
         (RequestSpec::Fetch { .. }, 0) => random.version(4, 12),
         (RequestSpec::Fetch { .. }, _) => random.version(13, 18),
-        _ => version(random, spec.key()),
+        _ => random_version(random, spec.key()),
     };
     Step::Send {
         client,
@@ -153,26 +151,26 @@ fn send_step(random: &mut Random, spec: RequestSpec, (client, broker): (u8, usiz
 }
 
 /// Returns requests that one client sends before it reads the first response.
-// RENAME pipelined pipelined_steps
-fn pipelined(random: &mut Random, topology: Topology) -> Vec<Step> {
-    let asks = (0..4).map(|_| {
+fn pipelined_steps(random: &mut Random, topology: Topology) -> Vec<Step> {
+    let specs = (0..4).map(|_| {
         let spec = any_request(random);
         adapt_to_topology(random, topology, spec)
     });
-    let mut asks: Vec<RequestSpec> = asks.collect();
+    let mut specs: Vec<RequestSpec> = specs.collect();
     // A metadata change becomes visible some time after its response, so it must be the last
     // request.
-    if let Some(change) = asks.iter().position(RequestSpec::changes_metadata) {
-        asks.truncate(change + 1);
+    if let Some(change) = specs.iter().position(RequestSpec::changes_metadata) {
+        specs.truncate(change + 1);
     }
-    let connection = (0, broker(random, &asks));
-    let steps = asks.into_iter().enumerate().map(|(number, ask)| {
-        let mut step = send_step(random, ask, connection);
+    let connection = (0, random_broker(random, &specs));
+    let steps = specs.into_iter().enumerate().map(|(number, request_spec)| {
+        let mut step = send_step(random, request_spec, connection);
         if let Step::Send {
-            pipelined: at_once, ..
+            pipelined: is_pipelined,
+            ..
         } = &mut step
         {
-            *at_once = number > 0;
+            *is_pipelined = number > 0;
         }
         step
     });
@@ -180,8 +178,7 @@ fn pipelined(random: &mut Random, topology: Topology) -> Vec<Step> {
 }
 
 /// Returns a read-only request with a corrupted frame.
-// RENAME corrupted corrupted_step
-fn corrupted(random: &mut Random) -> Step {
+fn corrupted_step(random: &mut Random) -> Step {
     let spec = match random.below(7) {
         0 => list_offsets(random),
         1 => offset_for_leader_epoch(random),
@@ -190,8 +187,8 @@ fn corrupted(random: &mut Random) -> Step {
         4 => RequestSpec::Transaction(TransactionRequest::Describe(vec![0, 1])),
         _ => admin::read_only_request(random),
     };
-    let version = version(random, spec.key());
-    let damage = match random.below(8) {
+    let version = random_version(random, spec.key());
+    let corruption = match random.below(8) {
         0 => Corruption::Version(random.choose(&[-1, 0, 1, 20, i16::MAX])),
         1 => Corruption::Truncate(1 + random.below(9)),
         2 => Corruption::Append(1 + random.below(9)),
@@ -201,21 +198,20 @@ fn corrupted(random: &mut Random) -> Step {
         broker: random.below(6),
         version,
         spec,
-        corruption: damage,
+        corruption,
     }
 }
 
 /// Picks a version that both brokers and the encoder support.
-// RENAME version random_version
-fn version(random: &mut Random, key: ApiKey) -> i16 {
+fn random_version(random: &mut Random, key: ApiKey) -> i16 {
     let versions = key.valid_versions();
     // The encoder advertises some versions that it cannot write.
-    let most = match key {
+    let max_version = match key {
         ApiKey::OffsetCommit | ApiKey::OffsetFetch => 9,
         ApiKey::InitProducerId => 5,
         _ => versions.max,
     };
-    random.version(versions.min, most)
+    random.version(versions.min, max_version)
 }
 
 fn any_request(random: &mut Random) -> RequestSpec {
@@ -226,9 +222,9 @@ fn any_request(random: &mut Random) -> RequestSpec {
         13 => RequestSpec::DeleteRecords(
             random_partitions(random)
                 .into_iter()
-                .map(|place| {
+                .map(|partition| {
                     (
-                        place,
+                        partition,
                         random.choose_mostly(&[-1, 1, 2, 5], &[0, -2, 100_000]),
                     )
                 })
@@ -250,19 +246,18 @@ fn any_request(random: &mut Random) -> RequestSpec {
 }
 
 fn offset_for_leader_epoch(random: &mut Random) -> RequestSpec {
-    let of = random_partitions(random).into_iter().map(|place| {
+    let entries = random_partitions(random).into_iter().map(|partition| {
         let current = random.choose_mostly(&[-1, 0], &[1]);
         (
-            place,
+            partition,
             current,
             random.choose_mostly(&[0, 0, 1], &[-1, -2, 5]),
         )
     });
-    RequestSpec::OffsetForLeaderEpoch(of.collect())
+    RequestSpec::OffsetForLeaderEpoch(entries.collect())
 }
 
-// RENAME topic random_topic
-fn topic(random: &mut Random) -> u8 {
+fn random_topic(random: &mut Random) -> u8 {
     random.choose_mostly(
         &[0, 0, 1, 2],
         &[MISSING_TOPIC, INVALID_TOPIC, NAMELESS_TOPIC],
@@ -271,27 +266,27 @@ fn topic(random: &mut Random) -> u8 {
 
 fn random_partition(random: &mut Random) -> PartitionRef {
     PartitionRef {
-        topic: topic(random),
+        topic: random_topic(random),
         index: random.choose_mostly(&[0, 0, 1], &[2, 99, -1]),
     }
 }
 
 /// Picks one to three distinct partitions.
 fn random_partitions(random: &mut Random) -> Vec<PartitionRef> {
-    let mut places: Vec<PartitionRef> = (0..=random.below(3))
+    let mut partitions: Vec<PartitionRef> = (0..=random.below(3))
         .map(|_| random_partition(random))
         .collect();
-    places.sort();
-    places.dedup();
-    places
+    partitions.sort();
+    partitions.dedup();
+    partitions
 }
 
 fn produce(random: &mut Random) -> RequestSpec {
     let parts = random_partitions(random)
         .into_iter()
-        .map(|place| ProduceSpec {
-            partition: place,
-            batch: batch(random),
+        .map(|partition| ProduceSpec {
+            partition,
+            batch: random_batch(random),
             producer: random.percent(40).then(|| {
                 let sequence = random.choose_mostly(
                     &[Sequence::Next],
@@ -306,8 +301,7 @@ fn produce(random: &mut Random) -> RequestSpec {
     }
 }
 
-// RENAME batch random_batch
-fn batch(random: &mut Random) -> BatchSpec {
+fn random_batch(random: &mut Random) -> BatchSpec {
     let codec = match random.percent(15) {
         true => Codec::WrittenBy(
             random.choose(&LIBRARIES),
@@ -364,8 +358,8 @@ fn fetch(random: &mut Random) -> RequestSpec {
     let is_next = session == Session::Next;
     let from = random_partitions(random)
         .into_iter()
-        .map(|place| FetchSpec {
-            partition: place,
+        .map(|partition| FetchSpec {
+            partition,
             offset: random.choose_mostly(&[0, 0, 1, 2, 5, 200], &[-1, -2, 100_000]),
             max_bytes: random.choose_mostly(&[1 << 20, 1 << 20, 3000, 1], &[0]),
             leader_epoch: random.choose_mostly(&[-1, -1, 0], &[1]),
@@ -381,7 +375,7 @@ fn fetch(random: &mut Random) -> RequestSpec {
     };
     // Real clients never fetch and forget a partition in one request. Kafka forgets it, whereas
     // Highwater keeps it for compatibility with followers of earlier releases.
-    forget.retain(|place| from.iter().all(|wanted| wanted.partition != *place));
+    forget.retain(|partition| from.iter().all(|fetched| fetched.partition != *partition));
     RequestSpec::Fetch {
         partitions: from,
         forget,
@@ -393,7 +387,7 @@ fn fetch(random: &mut Random) -> RequestSpec {
 }
 
 fn list_offsets(random: &mut Random) -> RequestSpec {
-    let of = random_partitions(random).into_iter().map(|place| {
+    let entries = random_partitions(random).into_iter().map(|partition| {
         let when = random.choose_mostly(
             &[
                 TimestampSpec::Special(-1),
@@ -413,10 +407,10 @@ fn list_offsets(random: &mut Random) -> RequestSpec {
                 TimestampSpec::Ago(-3_600_000),
             ],
         );
-        (place, when)
+        (partition, when)
     });
     RequestSpec::ListOffsets {
-        partitions: of.collect(),
+        partitions: entries.collect(),
         read_committed: random.percent(50),
     }
 }
@@ -425,7 +419,7 @@ fn list_offsets(random: &mut Random) -> RequestSpec {
 mod tests {
     use super::*;
     use crate::suites::differential::context::RunContext;
-    use crate::suites::differential::requests::{frame, request};
+    use crate::suites::differential::requests::{encode_frame, request};
 
     #[test]
     fn seed_determines_sequence() {
@@ -449,7 +443,10 @@ mod tests {
                     versions.entry(client).or_default().insert(version);
                 }
             }
-            assert!(versions.values().all(|of| of.len() == 1), "seed {seed}");
+            assert!(
+                versions.values().all(|entries| entries.len() == 1),
+                "seed {seed}"
+            );
         }
     }
 
@@ -461,24 +458,15 @@ mod tests {
                 let Step::Send {
                     client,
                     version,
-                    spec: ask,
+                    spec: request_spec,
                     ..
                 } = step
                 else {
                     continue;
                 };
-                let request = request(&ask, version, client, &context).expect("a request");
-                frame(ask.key(), version, 1, &request).expect("a frame");
+                let request = request(&request_spec, version, client, &context).expect("a request");
+                encode_frame(request_spec.key(), version, 1, &request).expect("a frame");
             }
         }
     }
 }
-// RENAME all ask request_spec
-// RENAME all asks specs
-// RENAME all at_once is_pipelined
-// RENAME all damage corruption
-// RENAME all most max_version
-// RENAME all place partition
-// RENAME all places partitions
-// RENAME all of entries
-// RENAME all wanted fetched

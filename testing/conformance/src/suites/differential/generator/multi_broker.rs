@@ -13,7 +13,7 @@ pub(super) fn adapt(random: &mut Random, spec: RequestSpec) -> RequestSpec {
         RequestSpec::CreateTopic {
             topic,
             settings,
-            validate_only: only_check,
+            validate_only,
             ..
         } => RequestSpec::CreateTopic {
             topic,
@@ -21,18 +21,18 @@ pub(super) fn adapt(random: &mut Random, spec: RequestSpec) -> RequestSpec {
             replicas: -1,
             assignments: (0..=random.below(3)).map(|_| replicas(random)).collect(),
             settings,
-            validate_only: only_check,
+            validate_only,
         },
         RequestSpec::CreatePartitions {
             topic,
             count,
-            validate_only: only_check,
+            validate_only,
             ..
         } => RequestSpec::CreatePartitions {
             topic,
             count,
             assignments: (0..=random.below(2)).map(|_| replicas(random)).collect(),
-            validate_only: only_check,
+            validate_only,
         },
         // Use `acks=-1`: replication is asynchronous, and consumers see records only once they are
         // replicated.
@@ -67,4 +67,3 @@ fn replica_request(random: &mut Random) -> RequestSpec {
         },
     }
 }
-// RENAME all only_check validate_only

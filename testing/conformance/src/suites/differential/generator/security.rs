@@ -19,8 +19,12 @@ const QUOTAS: [(&str, &[i64], &[i64]); 5] = [
 pub(super) fn request(random: &mut Random) -> SecurityRequest {
     match random.below(20) {
         0..4 => SecurityRequest::AddAcls(acls_to_create(random)),
-        4..7 => SecurityRequest::DescribeAcls(filter(random)),
-        7 => SecurityRequest::RemoveAcls((0..=random.below(2)).map(|_| filter(random)).collect()),
+        4..7 => SecurityRequest::DescribeAcls(random_acl_filter(random)),
+        7 => SecurityRequest::RemoveAcls(
+            (0..=random.below(2))
+                .map(|_| random_acl_filter(random))
+                .collect(),
+        ),
         8 | 9 => SecurityRequest::DescribeCredentials(random.percent(60).then(|| users(random))),
         10..13 => SecurityRequest::AlterCredentials {
             remove: match random.percent(30) {
@@ -31,14 +35,14 @@ pub(super) fn request(random: &mut Random) -> SecurityRequest {
         },
         13 | 14 => describe_quotas(random),
         15..18 => {
-            let of = (0..=random.below(2)).map(|_| {
+            let entries = (0..=random.below(2)).map(|_| {
                 let entity = entity(random);
                 let quotas = (0..=random.below(2)).map(|_| quota(random, &entity));
                 let quotas = quotas.collect();
                 (entity, quotas)
             });
             SecurityRequest::AlterQuotas {
-                entries: of.collect(),
+                entries: entries.collect(),
                 validate_only: random.percent(10),
             }
         }
@@ -56,8 +60,8 @@ fn run_scoped_name(random: &mut Random) -> Name {
 }
 
 fn user(random: &mut Random) -> Name {
-    let own = run_scoped_name(random);
-    random.choose_mostly(&[own], &[Name::Literal("nobody"), Name::Literal("")])
+    let scoped = run_scoped_name(random);
+    random.choose_mostly(&[scoped], &[Name::Literal("nobody"), Name::Literal("")])
 }
 
 /// Picks one or two distinct users.
@@ -72,7 +76,7 @@ fn users(random: &mut Random) -> Vec<Name> {
 fn acls_to_create(random: &mut Random) -> Vec<Acl> {
     const SPECIAL: [i8; 3] = [0, ANY, 99];
     let acls: Vec<Acl> = (0..=random.below(2)).map(|_| acl(random)).collect();
-    let is_none = |acl: &&Acl| {
+    let is_invalid = |acl: &&Acl| {
         let mut numbers = [
             acl.resource_type,
             acl.pattern,
@@ -82,8 +86,8 @@ fn acls_to_create(random: &mut Random) -> Vec<Acl> {
         .into_iter();
         numbers.any(|number| SPECIAL.contains(&number)) || acl.pattern == 2 || acl.permission == 7
     };
-    match acls.iter().find(is_none) {
-        Some(alone) => vec![*alone],
+    match acls.iter().find(is_invalid) {
+        Some(invalid) => vec![*invalid],
         None => acls,
     }
 }
@@ -91,16 +95,16 @@ fn acls_to_create(random: &mut Random) -> Vec<Acl> {
 fn acl(random: &mut Random) -> Acl {
     const CLUSTER: i8 = 4;
     let kind = random.choose_mostly(&[2, 2, 3, CLUSTER, 5, 6, 7], &[0, ANY, 99]);
-    let own = run_scoped_name(random);
+    let scoped = run_scoped_name(random);
     Acl {
         resource_type: kind,
         resource: Some(match kind {
-            CLUSTER => random.choose_mostly(&[Name::Literal("kafka-cluster")], &[own]),
-            _ => random.choose_mostly(&[own, own, Name::Literal("*")], &[Name::Literal("")]),
+            CLUSTER => random.choose_mostly(&[Name::Literal("kafka-cluster")], &[scoped]),
+            _ => random.choose_mostly(&[scoped, scoped, Name::Literal("*")], &[Name::Literal("")]),
         }),
         pattern: random.choose_mostly(&[3, 3, 4], &[0, ANY, 2]),
         principal: Some(random.choose_mostly(
-            &[own, own, Name::Literal("User:*")],
+            &[scoped, scoped, Name::Literal("User:*")],
             &[
                 Name::Literal("nobody"),
                 Name::Literal(""),
@@ -113,8 +117,7 @@ fn acl(random: &mut Random) -> Acl {
     }
 }
 
-// RENAME filter random_acl_filter
-fn filter(random: &mut Random) -> Acl {
+fn random_acl_filter(random: &mut Random) -> Acl {
     let acl = acl(random);
     let mut any = |value: i8| match random.percent(60) {
         true => ANY,
@@ -152,8 +155,11 @@ fn credential(random: &mut Random) -> Credential {
 /// Picks a quota entity. User and client ID can be combined, but an IP address must stand alone.
 fn entity(random: &mut Random) -> Entity {
     let name = |random: &mut Random| {
-        let own = run_scoped_name(random);
-        random.choose_mostly(&[Some(own), Some(own), None], &[Some(Name::Literal(""))])
+        let scoped = run_scoped_name(random);
+        random.choose_mostly(
+            &[Some(scoped), Some(scoped), None],
+            &[Some(Name::Literal(""))],
+        )
     };
     match random.below(20) {
         0..7 => vec![("user", name(random))],
@@ -199,22 +205,18 @@ fn describe_quotas(random: &mut Random) -> SecurityRequest {
         ],
         &[vec!["team"], vec!["user", "user"], vec!["ip", "user"]],
     );
-    let of = types.into_iter().map(|entity| {
+    let entries = types.into_iter().map(|entity| {
         // Match types: exact name, default entity, or any name.
         let kind = random.choose_mostly(&[EXACT, 1, 2], &[3]);
-        let own = run_scoped_name(random);
+        let scoped = run_scoped_name(random);
         let name = match kind == EXACT {
-            true => random.choose_mostly(&[Some(own)], &[None]),
-            false => random.choose_mostly(&[None], &[Some(own)]),
+            true => random.choose_mostly(&[Some(scoped)], &[None]),
+            false => random.choose_mostly(&[None], &[Some(scoped)]),
         };
         (entity, kind, name)
     });
     SecurityRequest::DescribeQuotas {
-        components: of.collect(),
+        components: entries.collect(),
         strict: random.percent(40),
     }
 }
-// RENAME all own scoped
-// RENAME all of entries
-// RENAME all is_none is_invalid
-// RENAME all alone invalid

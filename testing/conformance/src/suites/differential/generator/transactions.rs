@@ -27,20 +27,20 @@ pub(super) fn transaction(random: &mut Random) -> Vec<VersionedRequest> {
     let id = id(random);
     // With `transaction.version` 2, clients do not add partitions explicitly, and every EndTxn
     // bumps the epoch.
-    let is_new = random.percent(50);
+    let uses_v2 = random.percent(50);
     let mut steps = Vec::new();
     if random.percent(60) {
         steps.push(init(random, id));
     }
     for _ in 0..=random.below(3) {
         let at = random_partition(random);
-        if !is_new && random.percent(85) {
+        if !uses_v2 && random.percent(85) {
             let add = TransactionRequest::AddPartitions(producer(random, id), vec![at]);
             steps.push((random.version(0, 3), add));
         }
         let sequence = random.choose_mostly(&[0], &[1, -1]);
         let write = TransactionRequest::Write(producer(random, id), at, sequence);
-        let version = match is_new {
+        let version = match uses_v2 {
             true => 12,
             false => random.version(3, 11),
         };
@@ -48,15 +48,15 @@ pub(super) fn transaction(random: &mut Random) -> Vec<VersionedRequest> {
     }
     if random.percent(40) {
         let group = u8::try_from(random.below(2)).unwrap_or(0);
-        if !is_new && random.percent(85) {
+        if !uses_v2 && random.percent(85) {
             let add = TransactionRequest::AddOffsets(producer(random, id), group);
             steps.push((random.version(0, 3), add));
         }
-        let of = random_partitions(random).into_iter();
-        let of = of.map(|place| (place, random.choose_mostly(&[0, 5], &[-1])));
-        let of = of.collect();
-        let commit = TransactionRequest::CommitOffsets(producer(random, id), group, of);
-        let version = match is_new {
+        let offsets = random_partitions(random).into_iter();
+        let offsets = offsets.map(|partition| (partition, random.choose_mostly(&[0, 5], &[-1])));
+        let offsets = offsets.collect();
+        let commit = TransactionRequest::CommitOffsets(producer(random, id), group, offsets);
+        let version = match uses_v2 {
             true => 5,
             false => random.version(0, 4),
         };
@@ -68,7 +68,7 @@ pub(super) fn transaction(random: &mut Random) -> Vec<VersionedRequest> {
             producer: producer(random, id),
             commit: random.percent(60),
         };
-        let version = match is_new {
+        let version = match uses_v2 {
             true => 5,
             false => random.version(0, 4),
         };
@@ -134,6 +134,3 @@ pub(super) fn read_only_request(random: &mut Random) -> VersionedRequest {
         }
     }
 }
-// RENAME all is_new uses_v2
-// RENAME all of offsets
-// RENAME all place partition

@@ -21,24 +21,24 @@ use crate::suites::differential::spec::{BrokerRequest, PartitionRef};
 
 pub(super) fn request(spec: &BrokerRequest, version: i16, context: &RunContext) -> RequestKind {
     match spec {
-        BrokerRequest::DescribeLogDirs(of) => {
-            let topics = of.as_ref().map(|of| {
-                let topics = by_topic(of, |place| *place).into_iter();
-                let topics = topics.map(|(topic, places)| {
+        BrokerRequest::DescribeLogDirs(requested) => {
+            let topics = requested.as_ref().map(|requested| {
+                let topics = by_topic(requested, |partition_ref| *partition_ref).into_iter();
+                let topics = topics.map(|(topic, partition_refs)| {
                     DescribableLogDirTopic::default()
                         .with_topic(TopicName(context.topic(topic)))
-                        .with_partitions(partitions(&places))
+                        .with_partitions(partition_indexes(&partition_refs))
                 });
                 topics.collect()
             });
             RequestKind::DescribeLogDirs(DescribeLogDirsRequest::default().with_topics(topics))
         }
-        BrokerRequest::AlterLogDirs(places) => {
-            let topics = by_topic(places, |place| *place).into_iter();
-            let topics = topics.map(|(topic, places)| {
+        BrokerRequest::AlterLogDirs(partition_refs) => {
+            let topics = by_topic(partition_refs, |partition_ref| *partition_ref).into_iter();
+            let topics = topics.map(|(topic, partition_refs)| {
                 AlterReplicaLogDirTopic::default()
                     .with_name(TopicName(context.topic(topic)))
-                    .with_partitions(partitions(&places))
+                    .with_partitions(partition_indexes(&partition_refs))
             });
             let dir = AlterReplicaLogDir::default()
                 .with_path(StrBytes::from_static_str("/no/such/directory"))
@@ -110,10 +110,9 @@ fn group_heartbeat(spec: &BrokerRequest, context: &RunContext) -> RequestKind {
     }
 }
 
-// RENAME partitions partition_indexes
-fn partitions(places: &[PartitionRef]) -> Vec<i32> {
-    places.iter().map(|place| place.index).collect()
+fn partition_indexes(partition_refs: &[PartitionRef]) -> Vec<i32> {
+    partition_refs
+        .iter()
+        .map(|partition_ref| partition_ref.index)
+        .collect()
 }
-// RENAME all of requested
-// RENAME all place partition_ref
-// RENAME all places partition_refs

@@ -27,8 +27,7 @@ use crate::suites::differential::spec::{GroupRequest, Join, MemberRef, Partition
 /// Rebalance timeout: how long the coordinator waits for members to rejoin.
 const REBALANCE_TIMEOUT_MS: i32 = 60_000;
 /// Protocol type of consumer groups.
-// RENAME CONSUMER CONSUMER_PROTOCOL
-const CONSUMER: StrBytes = StrBytes::from_static_str("consumer");
+const CONSUMER_PROTOCOL: StrBytes = StrBytes::from_static_str("consumer");
 
 pub(super) fn request(spec: &GroupRequest, version: i16, context: &RunContext) -> RequestKind {
     let group = |number: &u8| GroupId(context.group(*number));
@@ -41,31 +40,32 @@ pub(super) fn request(spec: &GroupRequest, version: i16, context: &RunContext) -
                 false => request.with_coordinator_keys(keys.collect()),
             })
         }
-        GroupRequest::Heartbeat(who, generation) => {
-            let member = context.member(*who);
+        GroupRequest::Heartbeat(member_ref, generation) => {
+            let member = context.member(*member_ref);
             RequestKind::Heartbeat(
                 HeartbeatRequest::default()
-                    .with_group_id(group(&who.group))
+                    .with_group_id(group(&member_ref.group))
                     .with_generation_id(member.generation + generation)
                     .with_member_id(StrBytes::from_string(member.id))
-                    .with_group_instance_id(instance_id(*who).filter(|_| version >= 3)),
+                    .with_group_instance_id(instance_id(*member_ref).filter(|_| version >= 3)),
             )
         }
         GroupRequest::Leave(members) => leave(members, version, context),
         GroupRequest::Commit { .. } => commit(spec, version, context),
         GroupRequest::FetchOffsets {
             group,
-            partitions: of,
-        } => offsets(*group, of.as_deref(), version, context),
+            partitions: entries,
+        } => offset_fetch(*group, entries.as_deref(), version, context),
         GroupRequest::DeleteOffsets {
             group,
-            partitions: of,
+            partitions: entries,
         } => {
-            let topics = by_topic(of, |place| *place)
+            let topics = by_topic(entries, |partition_ref| *partition_ref)
                 .into_iter()
-                .map(|(topic, places)| {
-                    let partitions = places.iter().map(|place| {
-                        OffsetDeleteRequestPartition::default().with_partition_index(place.index)
+                .map(|(topic, partition_refs)| {
+                    let partitions = partition_refs.iter().map(|partition_ref| {
+                        OffsetDeleteRequestPartition::default()
+                            .with_partition_index(partition_ref.index)
                     });
                     OffsetDeleteRequestTopic::default()
                         .with_name(TopicName(context.topic(topic)))
@@ -103,16 +103,20 @@ fn instance_id(member_ref: MemberRef) -> Option<StrBytes> {
 }
 
 fn leave(members: &[MemberRef], version: i16, context: &RunContext) -> RequestKind {
-    let group = members.first().map_or(0, |who| who.group);
-    let id = |who: MemberRef| StrBytes::from_string(context.member(who).id);
+    let group = members.first().map_or(0, |member_ref| member_ref.group);
+    let id = |member_ref: MemberRef| StrBytes::from_string(context.member(member_ref).id);
     let request = LeaveGroupRequest::default().with_group_id(GroupId(context.group(group)));
     RequestKind::LeaveGroup(match version < 3 {
-        true => request.with_member_id(members.first().map_or(StrBytes::new(), |who| id(*who))),
+        true => request.with_member_id(
+            members
+                .first()
+                .map_or(StrBytes::new(), |member_ref| id(*member_ref)),
+        ),
         false => {
-            let identities = members.iter().map(|who| {
+            let identities = members.iter().map(|member_ref| {
                 MemberIdentity::default()
-                    .with_member_id(id(*who))
-                    .with_group_instance_id(instance_id(*who))
+                    .with_member_id(id(*member_ref))
+                    .with_group_instance_id(instance_id(*member_ref))
             });
             request.with_members(identities.collect())
         }
@@ -121,21 +125,21 @@ fn leave(members: &[MemberRef], version: i16, context: &RunContext) -> RequestKi
 
 fn commit(spec: &GroupRequest, version: i16, context: &RunContext) -> RequestKind {
     let GroupRequest::Commit {
-        member: by,
+        member: member_ref,
         generation_delta: generation,
-        offsets: of,
+        offsets: entries,
         metadata,
     } = spec
     else {
         return RequestKind::OffsetCommit(OffsetCommitRequest::default());
     };
-    let member = context.member(*by);
-    let topics = by_topic(of, |(place, _)| *place)
+    let member = context.member(*member_ref);
+    let topics = by_topic(entries, |(partition_ref, _)| *partition_ref)
         .into_iter()
-        .map(|(topic, of)| {
-            let partitions = of.into_iter().map(|(place, offset)| {
+        .map(|(topic, entries)| {
+            let partitions = entries.into_iter().map(|(partition_ref, offset)| {
                 OffsetCommitRequestPartition::default()
-                    .with_partition_index(place.index)
+                    .with_partition_index(partition_ref.index)
                     .with_committed_offset(offset)
                     .with_committed_metadata(metadata.map(StrBytes::from_static_str))
             });
@@ -145,32 +149,36 @@ fn commit(spec: &GroupRequest, version: i16, context: &RunContext) -> RequestKin
         });
     RequestKind::OffsetCommit(
         OffsetCommitRequest::default()
-            .with_group_id(GroupId(context.group(by.group)))
+            .with_group_id(GroupId(context.group(member_ref.group)))
             .with_generation_id_or_member_epoch(member.generation + generation)
             .with_member_id(StrBytes::from_string(member.id))
-            .with_group_instance_id(instance_id(*by).filter(|_| version >= 7))
+            .with_group_instance_id(instance_id(*member_ref).filter(|_| version >= 7))
             .with_topics(topics.collect()),
     )
 }
 
-// RENAME offsets offset_fetch
-fn offsets(
+fn offset_fetch(
     group: u8,
-    of: Option<&[PartitionRef]>,
+    entries: Option<&[PartitionRef]>,
     version: i16,
     context: &RunContext,
 ) -> RequestKind {
     let id = GroupId(context.group(group));
-    let topics = of.map(|of| by_topic(of, |place| *place));
+    let topics = entries.map(|entries| by_topic(entries, |partition_ref| *partition_ref));
     let name = |topic: u8| TopicName(context.topic(topic));
-    let partitions = |places: Vec<PartitionRef>| places.iter().map(|place| place.index).collect();
+    let partitions = |partition_refs: Vec<PartitionRef>| {
+        partition_refs
+            .iter()
+            .map(|partition_ref| partition_ref.index)
+            .collect()
+    };
     let request = OffsetFetchRequest::default();
     if version >= 8 {
         let topics = topics.map(|topics| {
-            let topics = topics.into_iter().map(|(topic, places)| {
+            let topics = topics.into_iter().map(|(topic, partition_refs)| {
                 OffsetFetchRequestTopics::default()
                     .with_name(name(topic))
-                    .with_partition_indexes(partitions(places))
+                    .with_partition_indexes(partitions(partition_refs))
             });
             topics.collect()
         });
@@ -180,10 +188,10 @@ fn offsets(
         return RequestKind::OffsetFetch(request.with_groups(vec![group]));
     }
     let topics = topics.map(|topics| {
-        let topics = topics.into_iter().map(|(topic, places)| {
+        let topics = topics.into_iter().map(|(topic, partition_refs)| {
             OffsetFetchRequestTopic::default()
                 .with_name(name(topic))
-                .with_partition_indexes(partitions(places))
+                .with_partition_indexes(partitions(partition_refs))
         });
         topics.collect()
     });
@@ -221,7 +229,7 @@ pub(in crate::suites::differential) fn join(
             .with_rebalance_timeout_ms(REBALANCE_TIMEOUT_MS)
             .with_member_id(StrBytes::from_string(id.to_owned()))
             .with_group_instance_id(instance_id(join.member).filter(|_| join.version >= 5))
-            .with_protocol_type(CONSUMER)
+            .with_protocol_type(CONSUMER_PROTOCOL)
             .with_protocols(protocols.collect()),
     )
 }
@@ -237,8 +245,8 @@ pub(in crate::suites::differential) fn sync(
     // number.
     let number = |id: &String| {
         let mut members = context.members.iter();
-        let found = members.find(|(_, member)| member.id == *id);
-        found.map_or(u8::MAX, |(who, _)| who.index)
+        let entry = members.find(|(_, member)| member.id == *id);
+        entry.map_or(u8::MAX, |(who, _)| who.index)
     };
     let assignments = member.member_ids.iter().map(|id| {
         SyncGroupRequestAssignment::default()
@@ -251,16 +259,10 @@ pub(in crate::suites::differential) fn sync(
             .with_generation_id(member.generation)
             .with_member_id(StrBytes::from_string(member.id.clone()))
             .with_group_instance_id(instance_id(member_ref).filter(|_| version >= 3))
-            .with_protocol_type((version >= 5).then_some(CONSUMER))
+            .with_protocol_type((version >= 5).then_some(CONSUMER_PROTOCOL))
             .with_protocol_name(
                 (version >= 5).then(|| StrBytes::from_string(member.protocol.clone())),
             )
             .with_assignments(assignments.collect()),
     )
 }
-// RENAME all who member_ref
-// RENAME all of entries
-// RENAME all place partition_ref
-// RENAME all places partition_refs
-// RENAME all by member_ref
-// RENAME all found entry

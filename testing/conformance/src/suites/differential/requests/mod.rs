@@ -25,8 +25,7 @@ const TIMEOUT_MS: i32 = 50_000;
 
 /// Encodes a request and its header, without the length prefix. Fails if `version` cannot represent
 /// the request.
-// RENAME frame encode_frame
-pub(crate) fn frame(
+pub(crate) fn encode_frame(
     key: ApiKey,
     version: i16,
     correlation_id: i32,
@@ -46,7 +45,6 @@ pub(crate) fn frame(
 }
 
 /// Builds the request for `spec` with this cluster's IDs. Fails if its records cannot be encoded.
-// RENAME local place partition
 pub(crate) fn request(
     spec: &RequestSpec,
     version: i16,
@@ -57,29 +55,33 @@ pub(crate) fn request(
         RequestSpec::Produce { acks, parts } => records::produce(*acks, parts, version, context)?,
         RequestSpec::Fetch { .. } => records::fetch(spec, version, client, context),
         RequestSpec::ListOffsets {
-            partitions: of,
-            read_committed: committed,
-        } => records::list_offsets(of, *committed, version, context),
-        RequestSpec::DeleteRecords(of) => records::delete_records(of, context),
+            partitions: entries,
+            read_committed,
+        } => records::list_offsets(entries, *read_committed, version, context),
+        RequestSpec::DeleteRecords(entries) => records::delete_records(entries, context),
         RequestSpec::InitProducer {
             producer,
-            bump_epoch: again,
-        } => records::init_producer(*producer, *again, version, context),
-        RequestSpec::OffsetForLeaderEpoch(of) => records::offset_for_leader_epoch(of, context),
-        RequestSpec::DescribeProducers(of) => records::describe_producers(of, context),
+            bump_epoch,
+        } => records::init_producer(*producer, *bump_epoch, version, context),
+        RequestSpec::OffsetForLeaderEpoch(entries) => {
+            records::offset_for_leader_epoch(entries, context)
+        }
+        RequestSpec::DescribeProducers(entries) => records::describe_producers(entries, context),
         RequestSpec::CreateTopic { .. } => topics::create(spec, context),
         RequestSpec::DeleteTopics { topics, by_id } => {
             topics::delete(topics, *by_id, version, context)
         }
         RequestSpec::CreatePartitions { .. } => topics::create_partitions(spec, context),
-        RequestSpec::Reassign(place, brokers) => {
-            topics::reassign(*place, brokers.as_deref(), context)
+        RequestSpec::Reassign(partition, brokers) => {
+            topics::reassign(*partition, brokers.as_deref(), context)
         }
-        RequestSpec::ListReassignments(of) => topics::list_reassignments(of.as_deref(), context),
+        RequestSpec::ListReassignments(entries) => {
+            topics::list_reassignments(entries.as_deref(), context)
+        }
         RequestSpec::ElectLeaders {
-            partitions: of,
+            partitions: entries,
             unclean,
-        } => topics::elect(of.as_deref(), *unclean, version, context),
+        } => topics::elect(entries.as_deref(), *unclean, version, context),
         RequestSpec::Metadata {
             topics,
             by_id,
@@ -90,7 +92,7 @@ pub(crate) fn request(
             limit,
             cursor,
         } => topics::describe(topics, *limit, *cursor, context),
-        RequestSpec::DescribeCluster { operations } => topics::cluster(*operations),
+        RequestSpec::DescribeCluster { operations } => topics::describe_cluster(*operations),
         RequestSpec::ApiVersions => RequestKind::ApiVersions(
             ApiVersionsRequest::default()
                 .with_client_software_name(StrBytes::from_static_str("differential"))
@@ -98,13 +100,13 @@ pub(crate) fn request(
         ),
         RequestSpec::DescribeConfigs { .. } => settings::describe(spec, version, context),
         RequestSpec::IncrementalAlterConfigs {
-            resources: of,
-            validate_only: only_check,
-        } => settings::incremental_alter(of, *only_check, context),
+            resources: entries,
+            validate_only,
+        } => settings::incremental_alter(entries, *validate_only, context),
         RequestSpec::AlterConfigs {
-            resources: of,
-            validate_only: only_check,
-        } => settings::alter(of, *only_check, context),
+            resources: entries,
+            validate_only,
+        } => settings::alter(entries, *validate_only, context),
         RequestSpec::Group(spec) => groups::request(spec, version, context),
         RequestSpec::Broker(spec) => brokers::request(spec, version, context),
         RequestSpec::Security(spec) => security::request(spec, context),
@@ -113,19 +115,16 @@ pub(crate) fn request(
 }
 
 /// Groups items by topic number.
-// RENAME local place partition_of
-fn by_topic<T: Clone>(items: &[T], place: impl Fn(&T) -> PartitionRef) -> BTreeMap<u8, Vec<T>> {
+fn by_topic<T: Clone>(
+    items: &[T],
+    partition_of: impl Fn(&T) -> PartitionRef,
+) -> BTreeMap<u8, Vec<T>> {
     let mut topics: BTreeMap<u8, Vec<T>> = BTreeMap::new();
-    for thing in items {
+    for item in items {
         topics
-            .entry(place(thing).topic)
+            .entry(partition_of(item).topic)
             .or_default()
-            .push(thing.clone());
+            .push(item.clone());
     }
     topics
 }
-// RENAME all of entries
-// RENAME all again bump_epoch
-// RENAME all only_check validate_only
-// RENAME all thing item
-// RENAME all committed read_committed

@@ -23,11 +23,9 @@ use crate::suites::differential::spec::{
 };
 
 /// First Produce version that identifies topics by ID.
-// RENAME PRODUCE_BY_ID PRODUCE_TOPIC_ID_VERSION
-const PRODUCE_BY_ID: i16 = 13;
+const PRODUCE_TOPIC_ID_VERSION: i16 = 13;
 /// First Fetch version that identifies topics by ID.
-// RENAME FETCH_BY_ID FETCH_TOPIC_ID_VERSION
-const FETCH_BY_ID: i16 = 13;
+const FETCH_TOPIC_ID_VERSION: i16 = 13;
 /// A fetch session ID that no broker has assigned.
 const UNKNOWN_SESSION: i32 = 77;
 
@@ -41,7 +39,9 @@ pub(super) fn produce(
     for (topic, parts) in by_topic(parts, |part| part.partition) {
         let mut partitions = Vec::new();
         for part in parts {
-            let records = part.batch.bytes(context.now, sequence(&part, context))?;
+            let records = part
+                .batch
+                .encode(context.now, producer_and_sequence(&part, context))?;
             partitions.push(
                 PartitionProduceData::default()
                     .with_index(part.partition.index)
@@ -49,7 +49,7 @@ pub(super) fn produce(
             );
         }
         let data = TopicProduceData::default().with_partition_data(partitions);
-        topics.push(match version < PRODUCE_BY_ID {
+        topics.push(match version < PRODUCE_TOPIC_ID_VERSION {
             true => data.with_name(TopicName(context.topic(topic))),
             false => data.with_topic_id(context.topic_id(topic).parse().unwrap_or_default()),
         });
@@ -63,8 +63,7 @@ pub(super) fn produce(
 }
 
 /// Returns the producer and base sequence of a batch, or `None` if it has no initialized producer.
-// RENAME sequence producer_and_sequence
-fn sequence(part: &ProduceSpec, context: &RunContext) -> Option<(Producer, i32)> {
+fn producer_and_sequence(part: &ProduceSpec, context: &RunContext) -> Option<(Producer, i32)> {
     let (number, sequence) = part.producer?;
     let producer = *context.producers.get(&number)?;
     let key = (number, part.partition.topic, part.partition.index);
@@ -73,7 +72,7 @@ fn sequence(part: &ProduceSpec, context: &RunContext) -> Option<(Producer, i32)>
         producer,
         match sequence {
             Sequence::Next => next,
-            Sequence::Delta(by) => next + by,
+            Sequence::Delta(delta) => next + delta,
         },
     ))
 }
@@ -88,9 +87,9 @@ pub(super) fn fetch(
         session,
         partitions: from,
         forget,
-        max_bytes: bytes_max,
-        min_bytes: bytes_min,
-        read_committed: committed,
+        max_bytes,
+        min_bytes,
+        read_committed,
     } = spec
     else {
         return RequestKind::Fetch(FetchRequest::default());
@@ -103,36 +102,43 @@ pub(super) fn fetch(
                     .map(|from| fetch_partition(from, version))
                     .collect(),
             );
-            match version < FETCH_BY_ID {
+            match version < FETCH_TOPIC_ID_VERSION {
                 true => data.with_topic(TopicName(context.topic(topic))),
                 false => data.with_topic_id(context.topic_id(topic).parse().unwrap_or_default()),
             }
         });
     let request = FetchRequest::default()
         .with_max_wait_ms(0)
-        .with_min_bytes(*bytes_min)
-        .with_max_bytes(*bytes_max)
-        .with_isolation_level(i8::from(*committed))
+        .with_min_bytes(*min_bytes)
+        .with_max_bytes(*max_bytes)
+        .with_isolation_level(i8::from(*read_committed))
         .with_topics(topics.collect());
     if version < 7 {
         return RequestKind::Fetch(request);
     }
-    let forget = by_topic(forget, |place| *place)
-        .into_iter()
-        .map(|(topic, places)| {
-            let data = ForgottenTopic::default()
-                .with_partitions(places.iter().map(|place| place.index).collect());
-            match version < FETCH_BY_ID {
-                true => data.with_topic(TopicName(context.topic(topic))),
-                false => data.with_topic_id(context.topic_id(topic).parse().unwrap_or_default()),
-            }
-        });
+    let forget =
+        by_topic(forget, |partition| *partition)
+            .into_iter()
+            .map(|(topic, partition_refs)| {
+                let data = ForgottenTopic::default().with_partitions(
+                    partition_refs
+                        .iter()
+                        .map(|partition| partition.index)
+                        .collect(),
+                );
+                match version < FETCH_TOPIC_ID_VERSION {
+                    true => data.with_topic(TopicName(context.topic(topic))),
+                    false => {
+                        data.with_topic_id(context.topic_id(topic).parse().unwrap_or_default())
+                    }
+                }
+            });
     let (id, epoch) = context.sessions.get(&client).copied().unwrap_or((0, 0));
     let (id, epoch) = match session {
         Session::None => (0, -1),
         Session::New => (0, 0),
         Session::Next => (id, epoch),
-        Session::Skip(by) => (id, epoch + by),
+        Session::Skip(delta) => (id, epoch + delta),
         Session::Unknown => (UNKNOWN_SESSION, 1),
         Session::End => (id, -1),
     };
@@ -156,18 +162,18 @@ fn fetch_partition(from: &FetchSpec, version: i16) -> FetchPartition {
 }
 
 pub(super) fn list_offsets(
-    of: &[(PartitionRef, TimestampSpec)],
-    committed: bool,
+    entries: &[(PartitionRef, TimestampSpec)],
+    read_committed: bool,
     version: i16,
     context: &RunContext,
 ) -> RequestKind {
-    let topics = by_topic(of, |(place, _)| *place)
+    let topics = by_topic(entries, |(partition, _)| *partition)
         .into_iter()
-        .map(|(topic, of)| {
-            let partitions = of.into_iter().map(|(place, when)| {
+        .map(|(topic, entries)| {
+            let partitions = entries.into_iter().map(|(partition, timestamp)| {
                 ListOffsetsPartition::default()
-                    .with_partition_index(place.index)
-                    .with_timestamp(match when {
+                    .with_partition_index(partition.index)
+                    .with_timestamp(match timestamp {
                         TimestampSpec::Ago(ms) => context.now - ms,
                         TimestampSpec::Special(number) => number,
                     })
@@ -181,17 +187,17 @@ pub(super) fn list_offsets(
         .with_topics(topics.collect());
     RequestKind::ListOffsets(match version {
         ..=1 => request,
-        _ => request.with_isolation_level(i8::from(committed)),
+        _ => request.with_isolation_level(i8::from(read_committed)),
     })
 }
 
-pub(super) fn delete_records(of: &[(PartitionRef, i64)], context: &RunContext) -> RequestKind {
-    let topics = by_topic(of, |(place, _)| *place)
+pub(super) fn delete_records(entries: &[(PartitionRef, i64)], context: &RunContext) -> RequestKind {
+    let topics = by_topic(entries, |(partition, _)| *partition)
         .into_iter()
-        .map(|(topic, of)| {
-            let partitions = of.into_iter().map(|(place, offset)| {
+        .map(|(topic, entries)| {
+            let partitions = entries.into_iter().map(|(partition, offset)| {
                 DeleteRecordsPartition::default()
-                    .with_partition_index(place.index)
+                    .with_partition_index(partition.index)
                     .with_offset(offset)
             });
             DeleteRecordsTopic::default()
@@ -207,7 +213,7 @@ pub(super) fn delete_records(of: &[(PartitionRef, i64)], context: &RunContext) -
 
 pub(super) fn init_producer(
     producer: u8,
-    again: bool,
+    bump_epoch: bool,
     version: i16,
     context: &RunContext,
 ) -> RequestKind {
@@ -215,7 +221,7 @@ pub(super) fn init_producer(
     let before = context
         .producers
         .get(&producer)
-        .filter(|_| again && version >= 3);
+        .filter(|_| bump_epoch && version >= 3);
     RequestKind::InitProducerId(match before {
         Some(producer) => request
             .with_producer_id(producer.id.into())
@@ -225,15 +231,15 @@ pub(super) fn init_producer(
 }
 
 pub(super) fn offset_for_leader_epoch(
-    of: &[(PartitionRef, i32, i32)],
+    entries: &[(PartitionRef, i32, i32)],
     context: &RunContext,
 ) -> RequestKind {
-    let topics = by_topic(of, |(place, ..)| *place)
+    let topics = by_topic(entries, |(partition, ..)| *partition)
         .into_iter()
-        .map(|(topic, of)| {
-            let partitions = of.into_iter().map(|(place, current, epoch)| {
+        .map(|(topic, entries)| {
+            let partitions = entries.into_iter().map(|(partition, current, epoch)| {
                 OffsetForLeaderPartition::default()
-                    .with_partition(place.index)
+                    .with_partition(partition.index)
                     .with_current_leader_epoch(current)
                     .with_leader_epoch(epoch)
             });
@@ -248,24 +254,21 @@ pub(super) fn offset_for_leader_epoch(
     )
 }
 
-pub(super) fn describe_producers(of: &[PartitionRef], context: &RunContext) -> RequestKind {
-    let topics = by_topic(of, |place| *place)
-        .into_iter()
-        .map(|(topic, places)| {
-            describe_producers_request::TopicRequest::default()
-                .with_name(TopicName(context.topic(topic)))
-                .with_partition_indexes(places.iter().map(|place| place.index).collect())
-        });
+pub(super) fn describe_producers(entries: &[PartitionRef], context: &RunContext) -> RequestKind {
+    let topics =
+        by_topic(entries, |partition| *partition)
+            .into_iter()
+            .map(|(topic, partition_refs)| {
+                describe_producers_request::TopicRequest::default()
+                    .with_name(TopicName(context.topic(topic)))
+                    .with_partition_indexes(
+                        partition_refs
+                            .iter()
+                            .map(|partition| partition.index)
+                            .collect(),
+                    )
+            });
     RequestKind::DescribeProducers(
         DescribeProducersRequest::default().with_topics(topics.collect()),
     )
 }
-// RENAME all by delta
-// RENAME all of entries
-// RENAME all place partition
-// RENAME all places partition_refs
-// RENAME all again bump_epoch
-// RENAME all committed read_committed
-// RENAME all bytes_max max_bytes
-// RENAME all bytes_min min_bytes
-// RENAME all when timestamp

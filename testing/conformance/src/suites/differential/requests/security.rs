@@ -48,10 +48,10 @@ pub(super) fn request(spec: &SecurityRequest, context: &RunContext) -> RequestKi
             alter_credentials(remove, store, context)
         }
         SecurityRequest::DescribeQuotas {
-            components: of,
+            components: entries,
             strict,
         } => {
-            let components = of.iter().map(|(entity, kind, name)| {
+            let components = entries.iter().map(|(entity, kind, name)| {
                 ComponentData::default()
                     .with_entity_type(StrBytes::from_static_str(entity))
                     .with_match_type(*kind)
@@ -61,9 +61,9 @@ pub(super) fn request(spec: &SecurityRequest, context: &RunContext) -> RequestKi
             RequestKind::DescribeClientQuotas(request.with_components(components.collect()))
         }
         SecurityRequest::AlterQuotas {
-            entries: of,
-            validate_only: only_check,
-        } => alter_quotas(of, *only_check, context),
+            entries,
+            validate_only,
+        } => alter_quotas(entries, *validate_only, context),
         SecurityRequest::CreateToken(renewers, lifetime_ms) => {
             let renewers = renewers.iter().map(|name| {
                 let renewer = CreatableRenewers::default().with_principal_type(USER);
@@ -116,19 +116,18 @@ fn resource(name: Name, context: &RunContext) -> StrBytes {
     }
 }
 
-// RENAME local of binding
 fn acls(spec: &SecurityRequest, context: &RunContext) -> RequestKind {
-    let named = |of: &Acl| {
+    let resolve_names = |binding: &Acl| {
         (
-            of.resource.map(|name| resource(name, context)),
-            of.principal.map(|name| principal(name, context)),
-            of.host.map(StrBytes::from_static_str),
+            binding.resource.map(|name| resource(name, context)),
+            binding.principal.map(|name| principal(name, context)),
+            binding.host.map(StrBytes::from_static_str),
         )
     };
     match spec {
         SecurityRequest::AddAcls(acls) => {
             let acls = acls.iter().map(|acl| {
-                let (resource, principal, host) = named(acl);
+                let (resource, principal, host) = resolve_names(acl);
                 AclCreation::default()
                     .with_resource_type(acl.resource_type)
                     .with_resource_name(resource.unwrap_or_default())
@@ -142,7 +141,7 @@ fn acls(spec: &SecurityRequest, context: &RunContext) -> RequestKind {
         }
         SecurityRequest::RemoveAcls(filters) => {
             let filters = filters.iter().map(|filter| {
-                let (resource, principal, host) = named(filter);
+                let (resource, principal, host) = resolve_names(filter);
                 DeleteAclsFilter::default()
                     .with_resource_type_filter(filter.resource_type)
                     .with_resource_name_filter(resource)
@@ -155,7 +154,7 @@ fn acls(spec: &SecurityRequest, context: &RunContext) -> RequestKind {
             RequestKind::DeleteAcls(DeleteAclsRequest::default().with_filters(filters.collect()))
         }
         SecurityRequest::DescribeAcls(filter) => {
-            let (resource, principal, host) = named(filter);
+            let (resource, principal, host) = resolve_names(filter);
             RequestKind::DescribeAcls(
                 DescribeAclsRequest::default()
                     .with_resource_type_filter(filter.resource_type)
@@ -223,6 +222,3 @@ fn alter_quotas(
             .with_validate_only(validate_only),
     )
 }
-// RENAME all of entries
-// RENAME all only_check validate_only
-// RENAME all named resolve_names

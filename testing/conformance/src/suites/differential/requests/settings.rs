@@ -11,24 +11,21 @@ use crate::suites::differential::context::RunContext;
 use crate::suites::differential::spec::{ConfigChange, ConfigEntry, ConfigResource, RequestSpec};
 
 /// Protocol codes of config resource types.
-// RENAME TOPIC TOPIC_RESOURCE
-const TOPIC: i8 = 2;
-// RENAME BROKER BROKER_RESOURCE
-const BROKER: i8 = 4;
+const TOPIC_RESOURCE: i8 = 2;
+const BROKER_RESOURCE: i8 = 4;
 
-// RENAME resource resource_type_and_name
-fn resource(of: ConfigResource, context: &RunContext) -> (i8, StrBytes) {
-    match of {
-        ConfigResource::Topic(topic) => (TOPIC, context.topic(topic)),
-        ConfigResource::Broker(id) => (BROKER, StrBytes::from_string(id.to_string())),
-        ConfigResource::Cluster => (BROKER, StrBytes::new()),
-        ConfigResource::Other(number) => (number, StrBytes::new()),
+fn resource_type_and_name(target: ConfigResource, context: &RunContext) -> (i8, StrBytes) {
+    match target {
+        ConfigResource::Topic(topic) => (TOPIC_RESOURCE, context.topic(topic)),
+        ConfigResource::Broker(id) => (BROKER_RESOURCE, StrBytes::from_string(id.to_string())),
+        ConfigResource::Cluster => (BROKER_RESOURCE, StrBytes::new()),
+        ConfigResource::Other(resource_type) => (resource_type, StrBytes::new()),
     }
 }
 
 pub(super) fn describe(spec: &RequestSpec, version: i16, context: &RunContext) -> RequestKind {
     let RequestSpec::DescribeConfigs {
-        resource: of,
+        resource: target,
         names,
         synonyms,
         documentation,
@@ -36,13 +33,13 @@ pub(super) fn describe(spec: &RequestSpec, version: i16, context: &RunContext) -
     else {
         return RequestKind::DescribeConfigs(DescribeConfigsRequest::default());
     };
-    let (number, name) = resource(*of, context);
+    let (resource_type, name) = resource_type_and_name(*target, context);
     let names = names.as_ref().map(|names| {
         let names = names.iter().map(|name| StrBytes::from_static_str(name));
         names.collect()
     });
     let resource = DescribeConfigsResource::default()
-        .with_resource_type(number)
+        .with_resource_type(resource_type)
         .with_resource_name(name)
         .with_configuration_keys(names);
     RequestKind::DescribeConfigs(
@@ -54,13 +51,13 @@ pub(super) fn describe(spec: &RequestSpec, version: i16, context: &RunContext) -
 }
 
 pub(super) fn incremental_alter(
-    of: &[(ConfigResource, Vec<ConfigChange>)],
+    target: &[(ConfigResource, Vec<ConfigChange>)],
     validate_only: bool,
     context: &RunContext,
 ) -> RequestKind {
     use incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};
-    let resources = of.iter().map(|(of, changes)| {
-        let (number, name) = resource(*of, context);
+    let resources = target.iter().map(|(target, changes)| {
+        let (resource_type, name) = resource_type_and_name(*target, context);
         let configs = changes.iter().map(|change| {
             AlterableConfig::default()
                 .with_name(StrBytes::from_static_str(change.name))
@@ -68,7 +65,7 @@ pub(super) fn incremental_alter(
                 .with_value(change.value.map(StrBytes::from_static_str))
         });
         AlterConfigsResource::default()
-            .with_resource_type(number)
+            .with_resource_type(resource_type)
             .with_resource_name(name)
             .with_configs(configs.collect())
     });
@@ -80,20 +77,20 @@ pub(super) fn incremental_alter(
 }
 
 pub(super) fn alter(
-    of: &[(ConfigResource, Vec<ConfigEntry>)],
+    target: &[(ConfigResource, Vec<ConfigEntry>)],
     validate_only: bool,
     context: &RunContext,
 ) -> RequestKind {
     use alter_configs_request::{AlterConfigsResource, AlterableConfig};
-    let resources = of.iter().map(|(of, settings)| {
-        let (number, name) = resource(*of, context);
+    let resources = target.iter().map(|(target, settings)| {
+        let (resource_type, name) = resource_type_and_name(*target, context);
         let configs = settings.iter().map(|(name, value)| {
             AlterableConfig::default()
                 .with_name(StrBytes::from_static_str(name))
                 .with_value(value.map(StrBytes::from_static_str))
         });
         AlterConfigsResource::default()
-            .with_resource_type(number)
+            .with_resource_type(resource_type)
             .with_resource_name(name)
             .with_configs(configs.collect())
     });
@@ -103,5 +100,3 @@ pub(super) fn alter(
             .with_validate_only(validate_only),
     )
 }
-// RENAME all of target
-// RENAME all number resource_type

@@ -36,9 +36,9 @@ pub(super) fn create(spec: &RequestSpec, context: &RunContext) -> RequestKind {
         topic,
         partitions,
         replicas,
-        assignments: on,
+        assignments,
         settings,
-        validate_only: only_check,
+        validate_only,
     } = spec
     else {
         return RequestKind::CreateTopics(CreateTopicsRequest::default());
@@ -48,22 +48,22 @@ pub(super) fn create(spec: &RequestSpec, context: &RunContext) -> RequestKind {
             .with_name(StrBytes::from_static_str(name))
             .with_value(value.map(StrBytes::from_static_str))
     });
-    let on = on.iter().zip(0..).map(|(brokers, partition)| {
+    let assignments = assignments.iter().zip(0..).map(|(brokers, partition)| {
         CreatableReplicaAssignment::default()
             .with_partition_index(partition)
-            .with_broker_ids(ids(brokers))
+            .with_broker_ids(broker_ids(brokers))
     });
     let topic = CreatableTopic::default()
         .with_name(TopicName(context.topic(*topic)))
         .with_num_partitions(*partitions)
         .with_replication_factor(*replicas)
-        .with_assignments(on.collect())
+        .with_assignments(assignments.collect())
         .with_configs(settings.collect());
     RequestKind::CreateTopics(
         CreateTopicsRequest::default()
             .with_topics(vec![topic])
             .with_timeout_ms(TIMEOUT_MS)
-            .with_validate_only(*only_check),
+            .with_validate_only(*validate_only),
     )
 }
 
@@ -87,8 +87,7 @@ pub(super) fn delete(
     })
 }
 
-// RENAME ids broker_ids
-fn ids(brokers: &[i32]) -> Vec<BrokerId> {
+fn broker_ids(brokers: &[i32]) -> Vec<BrokerId> {
     brokers.iter().copied().map(BrokerId).collect()
 }
 
@@ -96,38 +95,38 @@ pub(super) fn create_partitions(spec: &RequestSpec, context: &RunContext) -> Req
     let RequestSpec::CreatePartitions {
         topic,
         count,
-        assignments: on,
-        validate_only: only_check,
+        assignments,
+        validate_only,
     } = spec
     else {
         return RequestKind::CreatePartitions(CreatePartitionsRequest::default());
     };
-    let on = on
+    let assignments = assignments
         .iter()
-        .map(|brokers| CreatePartitionsAssignment::default().with_broker_ids(ids(brokers)));
-    let on: Vec<CreatePartitionsAssignment> = on.collect();
+        .map(|brokers| CreatePartitionsAssignment::default().with_broker_ids(broker_ids(brokers)));
+    let assignments: Vec<CreatePartitionsAssignment> = assignments.collect();
     let topic = CreatePartitionsTopic::default()
         .with_name(TopicName(context.topic(*topic)))
         .with_count(*count)
-        .with_assignments((!on.is_empty()).then_some(on));
+        .with_assignments((!assignments.is_empty()).then_some(assignments));
     RequestKind::CreatePartitions(
         CreatePartitionsRequest::default()
             .with_topics(vec![topic])
             .with_timeout_ms(TIMEOUT_MS)
-            .with_validate_only(*only_check),
+            .with_validate_only(*validate_only),
     )
 }
 
 pub(super) fn reassign(
-    place: PartitionRef,
+    partition_ref: PartitionRef,
     brokers: Option<&[i32]>,
     context: &RunContext,
 ) -> RequestKind {
     let partition = ReassignablePartition::default()
-        .with_partition_index(place.index)
-        .with_replicas(brokers.map(ids));
+        .with_partition_index(partition_ref.index)
+        .with_replicas(brokers.map(broker_ids));
     let topic = ReassignableTopic::default()
-        .with_name(TopicName(context.topic(place.topic)))
+        .with_name(TopicName(context.topic(partition_ref.topic)))
         .with_partitions(vec![partition]);
     RequestKind::AlterPartitionReassignments(
         AlterPartitionReassignmentsRequest::default()
@@ -136,14 +135,22 @@ pub(super) fn reassign(
     )
 }
 
-pub(super) fn list_reassignments(of: Option<&[PartitionRef]>, context: &RunContext) -> RequestKind {
-    let topics = of.map(|of| {
-        let topics = by_topic(of, |place| *place)
+pub(super) fn list_reassignments(
+    partitions: Option<&[PartitionRef]>,
+    context: &RunContext,
+) -> RequestKind {
+    let topics = partitions.map(|partitions| {
+        let topics = by_topic(partitions, |partition_ref| *partition_ref)
             .into_iter()
-            .map(|(topic, places)| {
+            .map(|(topic, partition_refs)| {
                 ListPartitionReassignmentsTopics::default()
                     .with_name(TopicName(context.topic(topic)))
-                    .with_partition_indexes(places.iter().map(|place| place.index).collect())
+                    .with_partition_indexes(
+                        partition_refs
+                            .iter()
+                            .map(|partition_ref| partition_ref.index)
+                            .collect(),
+                    )
             });
         topics.collect()
     });
@@ -155,18 +162,23 @@ pub(super) fn list_reassignments(of: Option<&[PartitionRef]>, context: &RunConte
 }
 
 pub(super) fn elect(
-    of: Option<&[PartitionRef]>,
+    partitions: Option<&[PartitionRef]>,
     unclean: bool,
     version: i16,
     context: &RunContext,
 ) -> RequestKind {
-    let topics = of.map(|of| {
-        let topics = by_topic(of, |place| *place)
+    let topics = partitions.map(|partitions| {
+        let topics = by_topic(partitions, |partition_ref| *partition_ref)
             .into_iter()
-            .map(|(topic, places)| {
+            .map(|(topic, partition_refs)| {
                 TopicPartitions::default()
                     .with_topic(TopicName(context.topic(topic)))
-                    .with_partitions(places.iter().map(|place| place.index).collect())
+                    .with_partitions(
+                        partition_refs
+                            .iter()
+                            .map(|partition_ref| partition_ref.index)
+                            .collect(),
+                    )
             });
         topics.collect()
     });
@@ -221,10 +233,10 @@ pub(super) fn describe(
     let topics = topics
         .iter()
         .map(|topic| TopicRequest::default().with_name(TopicName(context.topic(*topic))));
-    let cursor = cursor.map(|place| {
+    let cursor = cursor.map(|partition_ref| {
         Cursor::default()
-            .with_topic_name(TopicName(context.topic(place.topic)))
-            .with_partition_index(place.index)
+            .with_topic_name(TopicName(context.topic(partition_ref.topic)))
+            .with_partition_index(partition_ref.index)
     });
     RequestKind::DescribeTopicPartitions(
         DescribeTopicPartitionsRequest::default()
@@ -234,13 +246,7 @@ pub(super) fn describe(
     )
 }
 
-// RENAME cluster describe_cluster
-pub(super) fn cluster(operations: bool) -> RequestKind {
+pub(super) fn describe_cluster(operations: bool) -> RequestKind {
     let request = DescribeClusterRequest::default();
     RequestKind::DescribeCluster(request.with_include_cluster_authorized_operations(operations))
 }
-// RENAME all on assignments
-// RENAME all only_check validate_only
-// RENAME all place partition_ref
-// RENAME all places partition_refs
-// RENAME all of partitions

@@ -38,14 +38,14 @@ const UNKNOWN_PRODUCER: Producer = Producer {
 /// Returns the producer ID and epoch to send, including the epoch delta.
 fn producer(producer_ref: ProducerRef, context: &RunContext) -> Producer {
     let none = Producer { id: -1, epoch: -1 };
-    let own = context
+    let current = context
         .transactional_producers
         .get(&producer_ref.id)
         .copied()
         .unwrap_or(none);
     Producer {
-        epoch: own.epoch + producer_ref.epoch_delta,
-        ..own
+        epoch: current.epoch + producer_ref.epoch_delta,
+        ..current
     }
 }
 
@@ -68,40 +68,44 @@ pub(super) fn request(
             })
         }
         TransactionRequest::Init {
-            producer: by,
-            bump_epoch: again,
+            producer: producer_ref,
+            bump_epoch,
             timeout_ms,
         } => {
             let request = InitProducerIdRequest::default()
-                .with_transactional_id(Some(transactional_id(by.id, context)))
+                .with_transactional_id(Some(transactional_id(producer_ref.id, context)))
                 .with_transaction_timeout_ms(*timeout_ms);
-            let own = producer(*by, context);
-            RequestKind::InitProducerId(match *again && version >= 3 {
+            let current = producer(*producer_ref, context);
+            RequestKind::InitProducerId(match *bump_epoch && version >= 3 {
                 true => request
-                    .with_producer_id(own.id.into())
-                    .with_producer_epoch(own.epoch),
+                    .with_producer_id(current.id.into())
+                    .with_producer_epoch(current.epoch),
                 false => request,
             })
         }
-        TransactionRequest::AddPartitions(by, of) => add_partitions(*by, of, version, context),
-        TransactionRequest::AddOffsets(by, group) => {
-            let own = producer(*by, context);
+        TransactionRequest::AddPartitions(producer_ref, entries) => {
+            add_partitions(*producer_ref, entries, version, context)
+        }
+        TransactionRequest::AddOffsets(producer_ref, group) => {
+            let current = producer(*producer_ref, context);
             RequestKind::AddOffsetsToTxn(
                 AddOffsetsToTxnRequest::default()
-                    .with_transactional_id(transactional_id(by.id, context))
-                    .with_producer_id(own.id.into())
-                    .with_producer_epoch(own.epoch)
+                    .with_transactional_id(transactional_id(producer_ref.id, context))
+                    .with_producer_id(current.id.into())
+                    .with_producer_epoch(current.epoch)
                     .with_group_id(GroupId(context.group(*group))),
             )
         }
-        TransactionRequest::CommitOffsets(by, group, of) => {
-            commit_offsets(*by, *group, of, context)
+        TransactionRequest::CommitOffsets(producer_ref, group, entries) => {
+            commit_offsets(*producer_ref, *group, entries, context)
         }
-        TransactionRequest::Write(by, place, sequence) => write(*by, *place, *sequence, context),
+        TransactionRequest::Write(producer_ref, partition_ref, sequence) => {
+            write(*producer_ref, *partition_ref, *sequence, context)
+        }
         TransactionRequest::End {
-            producer: by,
+            producer: producer_ref,
             commit,
-        } => end_transaction(*by, *commit, context),
+        } => end_transaction(*producer_ref, *commit, context),
         TransactionRequest::WriteMarkers {
             producer,
             partitions,
@@ -122,32 +126,32 @@ pub(super) fn request(
 }
 
 fn end_transaction(producer_ref: ProducerRef, commit: bool, context: &RunContext) -> RequestKind {
-    let own = producer(producer_ref, context);
+    let current = producer(producer_ref, context);
     RequestKind::EndTxn(
         EndTxnRequest::default()
             .with_transactional_id(transactional_id(producer_ref.id, context))
-            .with_producer_id(own.id.into())
-            .with_producer_epoch(own.epoch)
+            .with_producer_id(current.id.into())
+            .with_producer_epoch(current.epoch)
             .with_committed(commit),
     )
 }
 
 fn write_markers(
     producer_ref: ProducerRef,
-    of: &[PartitionRef],
+    entries: &[PartitionRef],
     coordinator_epoch: i32,
     commit: bool,
     context: &RunContext,
 ) -> RequestKind {
-    let own = producer(producer_ref, context);
-    let topics = topics(of, |topic, partitions| {
+    let current = producer(producer_ref, context);
+    let topics = map_by_topic(entries, |topic, partitions| {
         WritableTxnMarkerTopic::default()
             .with_name(TopicName(context.topic(topic)))
             .with_partition_indexes(partitions)
     });
     let marker = WritableTxnMarker::default()
-        .with_producer_id(own.id.into())
-        .with_producer_epoch(own.epoch)
+        .with_producer_id(current.id.into())
+        .with_producer_epoch(current.epoch)
         .with_transaction_result(commit)
         .with_coordinator_epoch(coordinator_epoch)
         .with_topics(topics);
@@ -155,26 +159,30 @@ fn write_markers(
 }
 
 /// Groups partitions by topic and maps each group with `topic`.
-// RENAME topics map_by_topic
-fn topics<T>(of: &[PartitionRef], topic: impl Fn(u8, Vec<i32>) -> T) -> Vec<T> {
-    let topics = by_topic(of, |place| *place).into_iter();
-    let partitions = |places: Vec<PartitionRef>| places.iter().map(|place| place.index).collect();
+fn map_by_topic<T>(entries: &[PartitionRef], topic: impl Fn(u8, Vec<i32>) -> T) -> Vec<T> {
+    let topics = by_topic(entries, |partition_ref| *partition_ref).into_iter();
+    let partitions = |partition_refs: Vec<PartitionRef>| {
+        partition_refs
+            .iter()
+            .map(|partition_ref| partition_ref.index)
+            .collect()
+    };
     topics
-        .map(|(number, places)| topic(number, partitions(places)))
+        .map(|(number, partition_refs)| topic(number, partitions(partition_refs)))
         .collect()
 }
 
 fn add_partitions(
     producer_ref: ProducerRef,
-    of: &[PartitionRef],
+    entries: &[PartitionRef],
     version: i16,
     context: &RunContext,
 ) -> RequestKind {
-    let (id, own) = (
+    let (id, current) = (
         transactional_id(producer_ref.id, context),
         producer(producer_ref, context),
     );
-    let topics = topics(of, |topic, partitions| {
+    let topics = map_by_topic(entries, |topic, partitions| {
         AddPartitionsToTxnTopic::default()
             .with_name(TopicName(context.topic(topic)))
             .with_partitions(partitions)
@@ -183,14 +191,14 @@ fn add_partitions(
     RequestKind::AddPartitionsToTxn(match version < BATCHED_VERSION {
         true => request
             .with_v3_and_below_transactional_id(id)
-            .with_v3_and_below_producer_id(own.id.into())
-            .with_v3_and_below_producer_epoch(own.epoch)
+            .with_v3_and_below_producer_id(current.id.into())
+            .with_v3_and_below_producer_epoch(current.epoch)
             .with_v3_and_below_topics(topics),
         false => {
             let transaction = AddPartitionsToTxnTransaction::default()
                 .with_transactional_id(id)
-                .with_producer_id(own.id.into())
-                .with_producer_epoch(own.epoch)
+                .with_producer_id(current.id.into())
+                .with_producer_epoch(current.epoch)
                 .with_topics(topics);
             request.with_transactions(vec![transaction])
         }
@@ -200,16 +208,16 @@ fn add_partitions(
 fn commit_offsets(
     producer_ref: ProducerRef,
     group: u8,
-    of: &[(PartitionRef, i64)],
+    entries: &[(PartitionRef, i64)],
     context: &RunContext,
 ) -> RequestKind {
-    let own = producer(producer_ref, context);
-    let topics = by_topic(of, |(place, _)| *place)
+    let current = producer(producer_ref, context);
+    let topics = by_topic(entries, |(partition_ref, _)| *partition_ref)
         .into_iter()
-        .map(|(topic, of)| {
-            let partitions = of.into_iter().map(|(place, offset)| {
+        .map(|(topic, entries)| {
+            let partitions = entries.into_iter().map(|(partition_ref, offset)| {
                 TxnOffsetCommitRequestPartition::default()
-                    .with_partition_index(place.index)
+                    .with_partition_index(partition_ref.index)
                     .with_committed_offset(offset)
             });
             TxnOffsetCommitRequestTopic::default()
@@ -220,35 +228,39 @@ fn commit_offsets(
         TxnOffsetCommitRequest::default()
             .with_transactional_id(transactional_id(producer_ref.id, context))
             .with_group_id(GroupId(context.group(group)))
-            .with_producer_id(own.id.into())
-            .with_producer_epoch(own.epoch)
+            .with_producer_id(current.id.into())
+            .with_producer_epoch(current.epoch)
             .with_topics(topics.collect()),
     )
 }
 
 fn write(
     producer_ref: ProducerRef,
-    place: PartitionRef,
+    partition_ref: PartitionRef,
     sequence_delta: i32,
     context: &RunContext,
 ) -> RequestKind {
     // Real clients never write transactional records without a producer ID.
-    let own = match producer(producer_ref, context) {
+    let current = match producer(producer_ref, context) {
         Producer { id: -1, .. } => UNKNOWN_PRODUCER,
-        own => own,
+        current => current,
     };
-    let key = (producer_ref.id, place.topic, place.index);
+    let key = (producer_ref.id, partition_ref.topic, partition_ref.index);
     let next = context.transaction_sequences.get(&key).copied();
     let sequence = next.unwrap_or(0) + sequence_delta;
     let batch = BatchBuilder::new(Offset(0));
-    let batch = batch.producer(ProducerId(own.id), ProducerEpoch(own.epoch), sequence);
+    let batch = batch.producer(
+        ProducerId(current.id),
+        ProducerEpoch(current.epoch),
+        sequence,
+    );
     let mut batch = batch.transactional();
     batch.append(Timestamp(context.now), None, Some(b"in a transaction"), &[]);
     let partition = PartitionProduceData::default()
-        .with_index(place.index)
+        .with_index(partition_ref.index)
         .with_records(Some(batch.build()));
     let topic = TopicProduceData::default()
-        .with_name(TopicName(context.topic(place.topic)))
+        .with_name(TopicName(context.topic(partition_ref.topic)))
         .with_partition_data(vec![partition]);
     RequestKind::Produce(
         ProduceRequest::default()
@@ -258,9 +270,3 @@ fn write(
             .with_topic_data(vec![topic]),
     )
 }
-// RENAME all own current
-// RENAME all by producer_ref
-// RENAME all again bump_epoch
-// RENAME all of entries
-// RENAME all place partition_ref
-// RENAME all places partition_refs

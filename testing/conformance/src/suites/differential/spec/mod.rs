@@ -240,8 +240,8 @@ impl RequestSpec {
     /// Returns whether the request changes metadata, which reaches the brokers asynchronously.
     #[must_use]
     pub(crate) fn changes_metadata(&self) -> bool {
-        if let Self::Security(ask) = self {
-            return ask.changes_metadata();
+        if let Self::Security(spec) = self {
+            return spec.changes_metadata();
         }
         matches!(
             self,
@@ -257,12 +257,15 @@ impl RequestSpec {
 
     /// Returns whether this is a max-timestamp ListOffsets request for one of the given partitions.
     #[must_use]
-    pub(crate) fn queries_max_timestamp(&self, places: &BTreeSet<PartitionRef>) -> bool {
+    pub(crate) fn queries_max_timestamp(&self, partitions: &BTreeSet<PartitionRef>) -> bool {
         const NEWEST: TimestampSpec = TimestampSpec::Special(-3);
         match self {
-            Self::ListOffsets { partitions: of, .. } => of
-                .iter()
-                .any(|(place, when)| *when == NEWEST && places.contains(place)),
+            Self::ListOffsets {
+                partitions: entries,
+                ..
+            } => entries.iter().any(|(partition, timestamp)| {
+                *timestamp == NEWEST && partitions.contains(partition)
+            }),
             _ => false,
         }
     }
@@ -287,12 +290,12 @@ impl RequestSpec {
     pub(crate) fn alters_broker_configs(&self) -> bool {
         let is_topic = |target: &ConfigResource| matches!(target, ConfigResource::Topic(_));
         match self {
-            Self::IncrementalAlterConfigs { resources: of, .. } => {
-                !of.iter().all(|(target, _)| is_topic(target))
-            }
-            Self::AlterConfigs { resources: of, .. } => {
-                !of.iter().all(|(target, _)| is_topic(target))
-            }
+            Self::IncrementalAlterConfigs {
+                resources: entries, ..
+            } => !entries.iter().all(|(target, _)| is_topic(target)),
+            Self::AlterConfigs {
+                resources: entries, ..
+            } => !entries.iter().all(|(target, _)| is_topic(target)),
             _ => false,
         }
     }
@@ -301,12 +304,14 @@ impl RequestSpec {
     /// sent to that broker, because Highwater would otherwise forward it.
     #[must_use]
     pub(crate) fn is_for_one_broker(&self) -> bool {
-        let is_one = |target: &ConfigResource| matches!(target, ConfigResource::Broker(_));
+        let is_broker = |target: &ConfigResource| matches!(target, ConfigResource::Broker(_));
         match self {
-            Self::IncrementalAlterConfigs { resources: of, .. } => {
-                of.iter().any(|(target, _)| is_one(target))
-            }
-            Self::AlterConfigs { resources: of, .. } => of.iter().any(|(target, _)| is_one(target)),
+            Self::IncrementalAlterConfigs {
+                resources: entries, ..
+            } => entries.iter().any(|(target, _)| is_broker(target)),
+            Self::AlterConfigs {
+                resources: entries, ..
+            } => entries.iter().any(|(target, _)| is_broker(target)),
             _ => false,
         }
     }
@@ -371,7 +376,7 @@ impl Step {
     /// Returns the API key, or `None` for a step that sends several requests.
     pub(crate) fn key(&self) -> Option<ApiKey> {
         match self {
-            Self::Send { spec: ask, .. } | Self::Corrupted { spec: ask, .. } => Some(ask.key()),
+            Self::Send { spec, .. } | Self::Corrupted { spec, .. } => Some(spec.key()),
             Self::Join(_) | Self::Compact(_) => None,
         }
     }
@@ -396,12 +401,12 @@ impl Corruption {
     /// Returns the version of the response to a corrupted request that was encoded as `version`, or
     /// `None` if that version cannot be decoded.
     pub(crate) fn response_version(self, key: ApiKey, version: i16) -> Option<i16> {
-        let Self::Version(named) = self else {
+        let Self::Version(sent_version) = self else {
             return Some(version);
         };
-        let known = key.valid_versions();
-        match (known.min..=known.max).contains(&named) {
-            true => Some(named),
+        let supported = key.valid_versions();
+        match (supported.min..=supported.max).contains(&sent_version) {
+            true => Some(sent_version),
             // An unsupported ApiVersions version gets a version 0 response.
             false => (key == ApiKey::ApiVersions).then_some(0),
         }
@@ -429,11 +434,3 @@ impl Corruption {
         }
     }
 }
-// RENAME all ask spec
-// RENAME all of entries
-// RENAME all place partition
-// RENAME all places partitions
-// RENAME all when timestamp
-// RENAME all named sent_version
-// RENAME all known supported
-// RENAME all is_one is_broker

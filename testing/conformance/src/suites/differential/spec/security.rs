@@ -117,13 +117,13 @@ impl SecurityRequest {
                 remove: store.iter().map(|it| (it.user, it.mechanism)).collect(),
                 store: Vec::new(),
             }),
-            Self::AlterQuotas { entries: of, .. } => {
-                let of = of.iter().map(|(entity, quotas)| {
+            Self::AlterQuotas { entries, .. } => {
+                let entries = entries.iter().map(|(entity, quotas)| {
                     let removed = quotas.iter().map(|(key, _)| (*key, None));
                     (entity.clone(), removed.collect())
                 });
                 Some(Self::AlterQuotas {
-                    entries: of.collect(),
+                    entries: entries.collect(),
                     validate_only: false,
                 })
             }
@@ -131,4 +131,3 @@ impl SecurityRequest {
         }
     }
 }
-// RENAME all of entries

@@ -41,9 +41,11 @@ pub(super) fn cases() -> Vec<Case> {
 fn follower_reads(context: &Context<'_>) -> Result<String, Failure> {
     const FOLLOWER_RACK: &str = "client.rack=rack-1";
     let layout = three_brokers()
-        .with("replica.selector.class=org.apache.kafka.common.replica.RackAwareReplicaSelector")
-        .with("broker.session.timeout.ms=20000")
-        .with("replica.lag.time.max.ms=30000");
+        .with_setting(
+            "replica.selector.class=org.apache.kafka.common.replica.RackAwareReplicaSelector",
+        )
+        .with_setting("broker.session.timeout.ms=20000")
+        .with_setting("replica.lag.time.max.ms=30000");
     let mut cluster = context.start_with_racks(layout, |id| id)?;
     create_topic(&cluster)?;
     let leader = cluster.node(0)?.bootstrap();
@@ -136,8 +138,7 @@ fn redelivery(context: &Context<'_>, commit_mode: &str) -> Result<String, Failur
 }
 
 /// Returns how many records a `drain` consumer has processed.
-// RENAME processed processed_count
-fn processed(consumer: &Worker) -> u32 {
+fn processed_count(consumer: &Worker) -> u32 {
     let output = consumer.output();
     let last = output
         .lines()
@@ -148,7 +149,7 @@ fn processed(consumer: &Worker) -> u32 {
 
 /// Measures the records per second that all consumers process over the next four seconds.
 fn measure_rate(consumers: &[Worker]) -> f64 {
-    let total = || consumers.iter().map(processed).sum::<u32>();
+    let total = || consumers.iter().map(processed_count).sum::<u32>();
     let (before, start) = (total(), Instant::now());
     std::thread::sleep(Duration::from_secs(4));
     f64::from(total() - before) / start.elapsed().as_secs_f64()
@@ -180,9 +181,9 @@ fn add_backlog_and_consumers(
             &cluster.dir().join(format!("consumer-{index}.log")),
         )?);
     }
-    let before: Vec<u32> = consumers.iter().map(processed).collect();
+    let before: Vec<u32> = consumers.iter().map(processed_count).collect();
     until(TIMEOUT, "every consumer processes records", || {
-        let mut counts = consumers.iter().map(processed).zip(&before);
+        let mut counts = consumers.iter().map(processed_count).zip(&before);
         Ok(counts.all(|(now, before)| now > *before).then_some(()))
     })
 }
@@ -191,7 +192,7 @@ fn backlog(context: &Context<'_>) -> Result<String, Failure> {
     let mut cluster = context.start(Layout::separate(2, 1))?;
     cluster
         .admin()
-        .create(&NewTopic::placed(TOPIC, &[&[0, 1]]))?;
+        .create(&NewTopic::with_assignment(TOPIC, &[&[0, 1]]))?;
     let mut consumers = Vec::new();
     add_backlog_and_consumers(context, &cluster, 10_000, &mut consumers, 1)?;
     let single = measure_rate(&consumers);

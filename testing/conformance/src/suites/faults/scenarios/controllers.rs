@@ -13,7 +13,7 @@ use records::Batch;
 use super::{Case, Context, TIMEOUT, TOPIC, ensure, scenario, start_nodes, wait_for};
 use crate::Failure;
 use crate::clients::wire::Connection;
-use crate::harness::brokers::Kind;
+use crate::harness::brokers::BrokerKind;
 use crate::harness::cluster::{
     Cluster, FIRST_CONTROLLER, Layout, NewTopic, QuorumView, Store, throughout, until,
 };
@@ -57,10 +57,10 @@ fn wait_for_successor(cluster: &Cluster, before: &QuorumView) -> Result<QuorumVi
 }
 
 /// Returns the epoch at which a log line says that its node became a candidate.
-fn candidate_epoch(line: &str, kind: &Kind) -> Option<i32> {
+fn candidate_epoch(line: &str, kind: &BrokerKind) -> Option<i32> {
     match kind {
-        Kind::Highwater(_) => number_after(line, &["stands for election at epoch "]),
-        Kind::Kafka(_) => number_after(line, &["transition to CandidateState(", "epoch="]),
+        BrokerKind::Highwater(_) => number_after(line, &["stands for election at epoch "]),
+        BrokerKind::Kafka(_) => number_after(line, &["transition to CandidateState(", "epoch="]),
     }
 }
 
@@ -114,7 +114,9 @@ fn controller_killed(context: &Context<'_>) -> Result<String, Failure> {
     let after = wait_for_successor(&cluster, &before)?;
     let elapsed_ms = start.elapsed().as_millis();
     check_epochs(context, &mut cluster, &before, &after)?;
-    cluster.admin().create(&NewTopic::spread("after", 1, 1))?;
+    cluster
+        .admin()
+        .create(&NewTopic::auto_assigned("after", 1, 1))?;
     Ok(format!(
         "epoch {} became {} after {elapsed_ms} ms",
         before.epoch, after.epoch
@@ -140,7 +142,7 @@ fn controller_paused(context: &Context<'_>) -> Result<String, Failure> {
         || {
             cluster
                 .admin()
-                .create(&NewTopic::spread("after", 1, 1))
+                .create(&NewTopic::auto_assigned("after", 1, 1))
                 .map(Some)
         },
     )?;
@@ -206,14 +208,14 @@ fn no_majority(context: &Context<'_>) -> Result<String, Failure> {
     let (layout, seconds) = match context.store {
         Store::Quorum => (Layout::separate(3, 3), 6),
         Store::Zookeeper => (
-            Layout::in_zookeeper(3, 3).with("zookeeper.session.timeout.ms=4000"),
+            Layout::in_zookeeper(3, 3).with_setting("zookeeper.session.timeout.ms=4000"),
             8,
         ),
     };
     let mut cluster = context.start(layout)?;
     let admin = cluster.admin();
-    admin.create(&NewTopic::placed("unaffected", &[&[0, 1]]))?;
-    admin.create(&NewTopic::placed(TOPIC, &[&[2, 0, 1]]))?;
+    admin.create(&NewTopic::with_assignment("unaffected", &[&[0, 1]]))?;
+    admin.create(&NewTopic::with_assignment(TOPIC, &[&[2, 0, 1]]))?;
     let before = admin.partition(TOPIC)?;
     let mut producer = context.start_producer(&cluster, "unaffected", "all")?;
     producer.wait_for_acks(100)?;
@@ -267,9 +269,10 @@ fn atomic_failover(context: &Context<'_>) -> Result<String, Failure> {
         .map(|replicas| replicas.as_slice())
         .cycle()
         .take(PARTITIONS);
-    cluster
-        .admin()
-        .create(&NewTopic::placed(TOPIC, &assignment.collect::<Vec<_>>()))?;
+    cluster.admin().create(&NewTopic::with_assignment(
+        TOPIC,
+        &assignment.collect::<Vec<_>>(),
+    ))?;
     let fail_over = |cluster: &mut Cluster| {
         for id in victims {
             cluster.node(*id)?.kill();
@@ -349,7 +352,7 @@ mod tests {
     fn candidate_epoch_is_parsed_from_log_lines() {
         let line = "INFO coordination: stands for election at epoch 12";
         assert_eq!(
-            candidate_epoch(line, &Kind::Highwater("unused".into())),
+            candidate_epoch(line, &BrokerKind::Highwater("unused".into())),
             Some(12)
         );
         let line = "INFO Completed transition to CandidateState(localId=101, epoch=3, retries=1) \

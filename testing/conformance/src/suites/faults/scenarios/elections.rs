@@ -1,7 +1,7 @@
 //! Scenarios for leader elections, mostly after all replicas of a partition have failed.
 
 use super::*;
-use crate::harness::brokers::Kind;
+use crate::harness::brokers::BrokerKind;
 use crate::harness::cluster::{NewTopic, throughout};
 
 pub(super) fn cases() -> Vec<Case> {
@@ -100,7 +100,7 @@ fn power_loss(context: &Context<'_>) -> Result<String, Failure> {
             cluster.node(id)?.stop()?;
         } else {
             cluster.node(id)?.kill();
-            cluster.node(id)?.lose_power()?;
+            cluster.node(id)?.simulate_power_loss()?;
         }
         if id > 0 {
             wait_for(&cluster, "the ISR shrinks", |view| {
@@ -138,7 +138,7 @@ fn power_loss(context: &Context<'_>) -> Result<String, Failure> {
     )?;
     Ok(format!(
         "broker 0 leads with {count} of 100 records{}",
-        reported_loss(&mut cluster)?
+        check_loss_is_reported(&mut cluster)?
     ))
 }
 
@@ -150,14 +150,13 @@ fn unclean_election(context: &Context<'_>) -> Result<String, Failure> {
     context.wait_for_records(&cluster, &[FIRST])?;
     Ok(format!(
         "broker 2 leads with 50 of 100 records{}",
-        reported_loss(&mut cluster)?
+        check_loss_is_reported(&mut cluster)?
     ))
 }
 
 /// Checks that a broker's log and `highwater explain` report lost records. Kafka does neither.
-// RENAME reported_loss check_loss_is_reported
-fn reported_loss(cluster: &mut Cluster) -> Result<String, Failure> {
-    let Kind::Highwater(program) = cluster.kind().clone() else {
+fn check_loss_is_reported(cluster: &mut Cluster) -> Result<String, Failure> {
+    let BrokerKind::Highwater(program) = cluster.kind().clone() else {
         return Ok(String::new());
     };
     let mut is_logged = false;
@@ -180,16 +179,16 @@ fn reported_loss(cluster: &mut Cluster) -> Result<String, Failure> {
 
 fn preferred_leader(context: &Context<'_>) -> Result<String, Failure> {
     let layout = three_brokers()
-        .with("leader.imbalance.check.interval.seconds=1")
-        .with("leader.imbalance.per.broker.percentage=0")
-        .with(&format!(
+        .with_setting("leader.imbalance.check.interval.seconds=1")
+        .with_setting("leader.imbalance.per.broker.percentage=0")
+        .with_setting(&format!(
             "auto.leader.rebalance.enable={}",
             !context.sabotaged
         ));
     let mut cluster = context.start(layout)?;
     cluster
         .admin()
-        .create(&NewTopic::placed(TOPIC, &[&[0, 1, 2]]))?;
+        .create(&NewTopic::with_assignment(TOPIC, &[&[0, 1, 2]]))?;
     cluster.node(0)?.kill();
     let interim = wait_for(&cluster, "a new leader", |view| view.leader > 0)?;
     cluster.node(0)?.start()?;

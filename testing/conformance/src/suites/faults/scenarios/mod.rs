@@ -162,7 +162,7 @@ impl Context<'_> {
         for id in cluster.brokers() {
             cluster
                 .node(id)?
-                .set(&format!("broker.rack=rack-{}", rack_of(id)))?;
+                .append_setting(&format!("broker.rack=rack-{}", rack_of(id)))?;
         }
         cluster.launch()?;
         Ok(cluster)

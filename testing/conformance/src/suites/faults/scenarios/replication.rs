@@ -51,10 +51,10 @@ const BEFORE: Records = records("before-", 100);
 
 fn even_placement(context: &Context<'_>) -> Result<String, Failure> {
     let cluster = context.start_with_racks(Layout::separate(4, 1), |id| id % 2)?;
-    let manual = NewTopic::placed(TOPIC, &[[0, 1].as_slice(); 24]);
+    let manual = NewTopic::with_assignment(TOPIC, &[[0, 1].as_slice(); 24]);
     cluster
         .admin()
-        .create(&context.choose(NewTopic::spread(TOPIC, 24, 2), manual))?;
+        .create(&context.choose(NewTopic::auto_assigned(TOPIC, 24, 2), manual))?;
     let (mut leaders, mut replicas) = (BTreeMap::new(), BTreeMap::new());
     for partition in cluster.admin().topic(TOPIC)?.partitions {
         let ids = &partition.replicas;
@@ -77,7 +77,7 @@ fn isr_shrinks_and_expands(context: &Context<'_>) -> Result<String, Failure> {
     let mut cluster = context.start(three_brokers())?;
     cluster
         .admin()
-        .create(&NewTopic::placed(TOPIC, &[&[0, 1, 2]]))?;
+        .create(&NewTopic::with_assignment(TOPIC, &[&[0, 1, 2]]))?;
     let mut producer = context.start_producer(&cluster, TOPIC, "all")?;
     producer.wait_for_acks(100)?;
     cluster.node(1)?.pause()?;
@@ -103,7 +103,7 @@ fn isr_shrinks_and_expands(context: &Context<'_>) -> Result<String, Failure> {
 
 fn below_min_isr(context: &Context<'_>) -> Result<String, Failure> {
     let mut cluster = context.start(three_brokers())?;
-    let topic = NewTopic::placed(TOPIC, &[&[0, 1, 2]]);
+    let topic = NewTopic::with_assignment(TOPIC, &[&[0, 1, 2]]);
     cluster
         .admin()
         .create(&topic.with("min.insync.replicas", context.choose("2", "1")))?;
@@ -167,8 +167,8 @@ fn partitioned_leader(context: &Context<'_>) -> Result<String, Failure> {
 fn acks(context: &Context<'_>) -> Result<String, Failure> {
     // The paused followers must still be unfenced and in the ISR when the leader dies.
     let layout = three_brokers()
-        .with("broker.session.timeout.ms=12000")
-        .with("replica.lag.time.max.ms=30000");
+        .with_setting("broker.session.timeout.ms=12000")
+        .with_setting("replica.lag.time.max.ms=30000");
     let mut cluster = context.start(layout)?;
     create_topic(&cluster)?;
     let leader = cluster.node(0)?.bootstrap();

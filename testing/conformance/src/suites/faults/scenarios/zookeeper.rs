@@ -51,7 +51,7 @@ fn leader_killed(context: &Context<'_>) -> Result<String, Failure> {
     let replicas: &[i32] = context.choose(&[1, 2, 0], &[1]);
     cluster
         .admin()
-        .create(&NewTopic::placed(TOPIC, &[replicas]))?;
+        .create(&NewTopic::with_assignment(TOPIC, &[replicas]))?;
     let (before, after) = (records("before-", 1000), records("after-", 1000));
     context.produce(&cluster.bootstrap(), before)?;
     cluster.node(1)?.kill();
@@ -79,7 +79,9 @@ fn controller_znode_deleted(context: &Context<'_>) -> Result<String, Failure> {
     let summary = format!("epoch {before} became {after}");
     ensure(after == before + 1, &summary)?;
     cluster.wait_until_formed()?;
-    cluster.admin().create(&NewTopic::spread("after", 1, 3))?;
+    cluster
+        .admin()
+        .create(&NewTopic::auto_assigned("after", 1, 3))?;
     Ok(summary)
 }
 
@@ -110,7 +112,7 @@ fn state_znode(context: &Context<'_>) -> Result<String, Failure> {
     let replicas = assign_roles(&cluster, Role::Other)?;
     cluster
         .admin()
-        .create(&NewTopic::placed(TOPIC, &[&replicas]))?;
+        .create(&NewTopic::with_assignment(TOPIC, &[&replicas]))?;
     wait_for_leader(&mut cluster, replicas[0])?;
     if !context.sabotaged {
         cluster.node(replicas[0])?.kill();
@@ -134,15 +136,15 @@ fn state_znode(context: &Context<'_>) -> Result<String, Failure> {
 
 fn session_expires(context: &Context<'_>) -> Result<String, Failure> {
     let layout = Layout::combined(3)
-        .with("broker.session.timeout.ms=60000")
-        .with("zookeeper.session.timeout.ms=4000")
-        .with("highwater.fence.on.refused=false");
+        .with_setting("broker.session.timeout.ms=60000")
+        .with_setting("zookeeper.session.timeout.ms=4000")
+        .with_setting("highwater.fence.on.refused=false");
     let mut cluster = context.start(layout)?;
     let brokers = assign_roles(&cluster, Role::Follower)?;
     let (paused, controller) = (brokers[0], brokers[1]);
     cluster
         .admin()
-        .create(&NewTopic::placed(TOPIC, &[&[paused, controller]]))?;
+        .create(&NewTopic::with_assignment(TOPIC, &[&[paused, controller]]))?;
     let start = Instant::now();
     if !context.sabotaged {
         cluster.node(paused)?.pause()?;

@@ -4,50 +4,48 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use super::{OBSERVATION_TIMEOUT, Server, block, cluster};
+use super::{OBSERVATION_TIMEOUT, Server, manual_yaml_block, start_cluster};
 use crate::Failure;
-use crate::harness::brokers::{Kind, free_address};
+use crate::harness::brokers::{BrokerKind, free_address};
 use crate::harness::cluster::{Cluster, until};
 use crate::harness::process::Run;
 use crate::tools::Prometheus;
 
 const RULE_TESTS: &str = include_str!("../../../../alerts.yml");
 /// The topic with a single replica, on the node that fails.
-// RENAME SINGLE SINGLE_REPLICA_TOPIC
-const SINGLE: &str = "single";
+const SINGLE_REPLICA_TOPIC: &str = "single";
 const FAILING_NODE: i32 = 2;
 /// This alert depends on what else is written to the machine's disk.
-// RENAME IGNORED IGNORED_ALERT
-const IGNORED: &str = "DiskFullSoon";
+const IGNORED_ALERT: &str = "DiskFullSoon";
 
 /// Returns the number of rules.
-pub(super) fn run(kind: &Kind, tool: &Prometheus) -> Result<usize, Failure> {
-    let (mut cluster, addresses) = cluster(kind)?;
-    let folder = cluster.dir().to_owned();
-    let rules = block("groups:")?;
-    write(&folder.join("rules.yml"), &rules)?;
-    write(&folder.join("alerts.yml"), RULE_TESTS)?;
-    tool.test_rules(&folder.join("alerts.yml"))?;
+pub(super) fn run(kind: &BrokerKind, tool: &Prometheus) -> Result<usize, Failure> {
+    let (mut cluster, addresses) = start_cluster(kind)?;
+    let dir = cluster.dir().to_owned();
+    let rules = manual_yaml_block("groups:")?;
+    write(&dir.join("rules.yml"), &rules)?;
+    write(&dir.join("alerts.yml"), RULE_TESTS)?;
+    tool.test_rules(&dir.join("alerts.yml"))?;
 
-    write(&folder.join("rules.yml"), &without_delays(&rules))?;
+    write(&dir.join("rules.yml"), &without_delays(&rules))?;
     let settings = format!(
         "global: {{scrape_interval: 1s, evaluation_interval: 1s}}\nrule_files: \
          [rules.yml]\nscrape_configs: [{{job_name: highwater, static_configs: [{{targets: \
          ['{}']}}]}}]\n",
         addresses.join("', '")
     );
-    write(&folder.join("prometheus.yml"), &settings)?;
+    write(&dir.join("prometheus.yml"), &settings)?;
     let server = Server {
         kind,
         tool,
         address: free_address()?.to_string(),
-        folder: &folder,
+        dir: &dir,
     };
     let _running = server.start()?;
     create_topics(&cluster)?;
     server.until_number("count(up == 1)", 3)?;
     cause_faults(&mut cluster, &server)?;
-    Ok(names(&rules).count())
+    Ok(alert_names(&rules).count())
 }
 
 fn cause_faults(cluster: &mut Cluster, server: &Server<'_>) -> Result<(), Failure> {
@@ -63,7 +61,9 @@ fn cause_faults(cluster: &mut Cluster, server: &Server<'_>) -> Result<(), Failur
     ];
     until_firing(server, &expected)?;
 
-    let segments = cluster.node(FAILING_NODE)?.segments(SINGLE, 0)?;
+    let segments = cluster
+        .node(FAILING_NODE)?
+        .segments(SINGLE_REPLICA_TOPIC, 0)?;
     let middle = segments.get(1).ok_or("the topic has only one segment")?;
     std::fs::remove_file(middle).map_err(|error| error.to_string())?;
     cluster.node(FAILING_NODE)?.start()?;
@@ -77,7 +77,7 @@ fn cause_faults(cluster: &mut Cluster, server: &Server<'_>) -> Result<(), Failur
 
 /// Creates a topic that needs all three brokers, and one with three segments on a single broker.
 fn create_topics(cluster: &Cluster) -> Result<(), Failure> {
-    let Kind::Highwater(program) = cluster.kind() else {
+    let BrokerKind::Highwater(program) = cluster.kind() else {
         return Err("the alert rules are for Highwater".to_owned());
     };
     let cli = |arguments: &str, input: String| {
@@ -87,18 +87,23 @@ fn create_topics(cluster: &Cluster) -> Result<(), Failure> {
     };
     for command in [
         "topic create strict -r 3 --config min.insync.replicas=3".to_owned(),
-        format!("topic create {SINGLE} -p 1 -r 1 --config segment.bytes=1048576"),
-        format!("topic reassign {SINGLE}-0 --replicas {FAILING_NODE} --wait"),
+        format!("topic create {SINGLE_REPLICA_TOPIC} -p 1 -r 1 --config segment.bytes=1048576"),
+        format!("topic reassign {SINGLE_REPLICA_TOPIC}-0 --replicas {FAILING_NODE} --wait"),
     ] {
         cli(&command, String::new())?;
     }
-    (0..3).try_for_each(|_| cli(&format!("produce {SINGLE}"), "x".repeat(600_000)))
+    (0..3).try_for_each(|_| {
+        cli(
+            &format!("produce {SINGLE_REPLICA_TOPIC}"),
+            "x".repeat(600_000),
+        )
+    })
 }
 
 /// Waits until exactly these alerts fire.
 fn until_firing(server: &Server<'_>, expected: &[&str]) -> Result<(), Failure> {
     let expected: BTreeSet<&str> = expected.iter().copied().collect();
-    let query = format!("ALERTS{{alertstate=\"firing\",alertname!=\"{IGNORED}\"}}");
+    let query = format!("ALERTS{{alertstate=\"firing\",alertname!=\"{IGNORED_ALERT}\"}}");
     until(OBSERVATION_TIMEOUT, &format!("{expected:?} fire"), || {
         let response = server.tool.query(&server.address, &query, None)?;
         let series = response.split("alertname=\"").skip(1);
@@ -117,8 +122,7 @@ fn without_delays(rules: &str) -> String {
     kept.collect::<Vec<_>>().join("\n")
 }
 
-// RENAME names alert_names
-fn names(rules: &str) -> impl Iterator<Item = &str> {
+fn alert_names(rules: &str) -> impl Iterator<Item = &str> {
     let lines = rules.lines();
     lines.filter_map(|line| line.trim_start().strip_prefix("- alert: "))
 }
@@ -133,19 +137,17 @@ mod tests {
 
     #[test]
     fn every_rule_has_a_test_and_uses_existing_metrics() {
-        let rules = block("groups:").expect("the rules");
-        for name in names(&rules) {
+        let rules = manual_yaml_block("groups:").expect("the rules");
+        for name in alert_names(&rules) {
             assert!(RULE_TESTS.contains(&format!(": {name},")), "{name}");
         }
         let table = std::fs::read_to_string(crate::root().join("docs/METRICS.md"));
         let table = table.expect("the list of metrics");
         let is_separator = |it: char| !it.is_ascii_alphanumeric() && it != '_';
-        let known: BTreeSet<&str> = table.split(is_separator).collect();
+        let documented: BTreeSet<&str> = table.split(is_separator).collect();
         for word in rules.split(is_separator) {
             let is_metric = word.starts_with("kafka_") || word.starts_with("highwater_");
-            assert!(!is_metric || known.contains(word), "{word}");
+            assert!(!is_metric || documented.contains(word), "{word}");
         }
     }
 }
-// RENAME all known documented
-// RENAME all folder dir

@@ -4,32 +4,30 @@
 pub(super) const ELLIPSIS: &str = "…";
 
 /// Returns the first pair of expected and actual lines that differ.
-pub(super) fn difference(shown: &str, printed: &str) -> Option<(String, String)> {
-    let (shown, printed) = (lines(shown), lines(printed));
-    let rest = shown.iter().position(|line| line.trim() == ELLIPSIS);
+pub(super) fn difference(expected: &str, printed: &str) -> Option<(String, String)> {
+    let (expected, printed) = (lines(expected), lines(printed));
+    let rest = expected.iter().position(|line| line.trim() == ELLIPSIS);
     let Some(rest) = rest else {
-        return first_difference(&shown, &printed);
+        return first_difference(&expected, &printed);
     };
-    let (head, tail) = (shown.get(..rest)?, shown.get(rest + 1..)?);
+    let (head, tail) = (expected.get(..rest)?, expected.get(rest + 1..)?);
     let (begin, end) = head_and_tail(&printed, head.len(), tail.len());
     first_difference(head, begin).or_else(|| first_difference(tail, end))
 }
 
 /// Abbreviates `printed` with an ellipsis in the same position as in `expected`.
-// RENAME shortened abbreviate_like
-pub(super) fn shortened(shown: &str, printed: &str) -> String {
-    let (shown, printed) = (lines(shown), lines(printed));
-    let rest = shown.iter().position(|line| line.trim() == ELLIPSIS);
+pub(super) fn abbreviate_like(expected: &str, printed: &str) -> String {
+    let (expected, printed) = (lines(expected), lines(printed));
+    let rest = expected.iter().position(|line| line.trim() == ELLIPSIS);
     let Some(rest) = rest else {
         return printed.join("\n");
     };
-    let (begin, end) = head_and_tail(&printed, rest, shown.len() - rest - 1);
+    let (begin, end) = head_and_tail(&printed, rest, expected.len() - rest - 1);
     [begin, &[ELLIPSIS.to_owned()], end].concat().join("\n")
 }
 
 /// Shrinks the gap between table columns to two spaces.
-// RENAME narrowed narrow_columns
-pub(super) fn narrowed(text: &str) -> String {
+pub(super) fn narrow_columns(text: &str) -> String {
     let lines: Vec<Vec<char>> = text.lines().map(|line| line.chars().collect()).collect();
     let mut narrowed = String::new();
     for table in lines.chunk_by(|one, next| one.is_empty() == next.is_empty()) {
@@ -37,9 +35,9 @@ pub(super) fn narrowed(text: &str) -> String {
             let mut cells = table.iter().map(|line| line.get(at));
             cells.all(|cell| cell.is_none_or(|cell| *cell == ' '))
         };
-        let is_spare = |at: usize| at > 1 && (at - 2..=at).all(is_gap);
+        let is_redundant = |at: usize| at > 1 && (at - 2..=at).all(is_gap);
         for line in table {
-            let kept = (0..).zip(line).filter(|(at, _)| !is_spare(*at));
+            let kept = (0..).zip(line).filter(|(at, _)| !is_redundant(*at));
             let line: String = kept.map(|(_, letter)| *letter).collect();
             narrowed.push_str(line.trim_end());
             narrowed.push('\n');
@@ -60,12 +58,12 @@ fn head_and_tail(lines: &[String], first: usize, last: usize) -> (&[String], &[S
     (begin, end)
 }
 
-fn first_difference(shown: &[String], printed: &[String]) -> Option<(String, String)> {
+fn first_difference(expected: &[String], printed: &[String]) -> Option<(String, String)> {
     let end = "(nothing more)".to_owned();
-    (0..shown.len().max(printed.len())).find_map(|at| {
-        let one = shown.get(at).unwrap_or(&end);
+    (0..expected.len().max(printed.len())).find_map(|at| {
+        let one = expected.get(at).unwrap_or(&end);
         let other = printed.get(at).unwrap_or(&end);
-        (pattern(one) != pattern(other)).then(|| (one.clone(), other.clone()))
+        (normalize_line(one) != normalize_line(other)).then(|| (one.clone(), other.clone()))
     })
 }
 
@@ -73,8 +71,7 @@ fn first_difference(shown: &[String], printed: &[String]) -> Option<(String, Str
 const VARIABLE_NUMBER_LABELS: [&str; 3] = ["process", "node", "coordinator"];
 
 /// Normalizes the IDs, timestamps, variable numbers and column widths in a line.
-// RENAME pattern normalize_line
-fn pattern(line: &str) -> String {
+fn normalize_line(line: &str) -> String {
     let mut words = Vec::new();
     let mut before = "";
     for word in line.split_whitespace() {
@@ -127,37 +124,37 @@ mod tests {
 
     #[test]
     fn ellipsis_matches_any_number_of_lines() {
-        let shown = "a\n…\ny\nz\n";
-        assert_eq!(difference(shown, "a\nb\nc\ny\nz"), None);
-        assert_eq!(difference(shown, "a\ny\nz"), None);
-        assert!(difference(shown, "a\nb\nc\nx\nz").is_some());
-        assert!(difference(shown, "b\nb\nc\ny\nz").is_some());
-        assert_eq!(shortened(shown, "A\nb\nc\nx\nZ"), "A\n…\nx\nZ");
-        assert_eq!(shortened("old", "A \nb\n"), "A\nb");
+        let expected = "a\n…\ny\nz\n";
+        assert_eq!(difference(expected, "a\nb\nc\ny\nz"), None);
+        assert_eq!(difference(expected, "a\ny\nz"), None);
+        assert!(difference(expected, "a\nb\nc\nx\nz").is_some());
+        assert!(difference(expected, "b\nb\nc\ny\nz").is_some());
+        assert_eq!(abbreviate_like(expected, "A\nb\nc\nx\nZ"), "A\n…\nx\nZ");
+        assert_eq!(abbreviate_like("old", "A \nb\n"), "A\nb");
     }
 
     #[test]
     fn column_gaps_shrink_to_two_spaces() {
         let printed = "HOST      ID\na:1       1\n          20\n\nin words\n  more\n";
         let narrowed = "HOST  ID\na:1   1\n      20\n\nin words\n  more\n";
-        assert_eq!(super::narrowed(printed), narrowed);
+        assert_eq!(super::narrow_columns(printed), narrowed);
     }
 
     #[test]
     fn changed_extra_and_missing_lines_are_detected() {
-        let found = |printed: &str| difference(SHOWN, printed).map(|(_, printed)| printed);
+        let differing_line = |printed: &str| difference(SHOWN, printed).map(|(_, printed)| printed);
         let changed = SHOWN.replace("1 topic", "2 topics");
         assert_eq!(
-            found(&changed),
+            differing_line(&changed),
             Some("cluster lpTzuLcCRCXc2Jj9pUTZEQ: 2 topics".to_owned())
         );
-        assert_eq!(found(&format!("{SHOWN}more")), Some("more".to_owned()));
         assert_eq!(
-            found("cluster lpTzuLcCRCXc2Jj9pUTZEQ: 1 topic"),
+            differing_line(&format!("{SHOWN}more")),
+            Some("more".to_owned())
+        );
+        assert_eq!(
+            differing_line("cluster lpTzuLcCRCXc2Jj9pUTZEQ: 1 topic"),
             Some("(nothing more)".to_owned())
         );
     }
 }
-// RENAME all shown expected
-// RENAME all found differing_line
-// RENAME all is_spare is_redundant

@@ -4,10 +4,10 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use super::compare::narrowed;
-use crate::harness::brokers::{Kind, free_address};
+use super::compare::narrow_columns;
+use crate::harness::brokers::{BrokerKind, free_address};
 use crate::harness::cluster::{Admin, Cluster, Layout, NewTopic, until};
-use crate::harness::process::{BackgroundProcess, Output, Run, signal};
+use crate::harness::process::{BackgroundProcess, Output, Run, send_signal};
 use crate::tools::{java, kafka_3};
 use crate::{Failure, target};
 
@@ -16,9 +16,9 @@ const START_TIMEOUT: Duration = Duration::from_secs(30);
 const STOP_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// A `highwater` wrapper on the `PATH` that connects to the page's cluster unless `-b` is given.
-// RENAME HIGHWATER WRAPPER_SCRIPT
-const HIGHWATER: &str = "#!/bin/sh\ncase \" $* \" in\n*\" -b \"*) exec \"$MANUAL_PROGRAM\" \"$@\" \
-                         ;;\n*) exec \"$MANUAL_PROGRAM\" -b \"$MANUAL_BROKERS\" \"$@\" ;;\nesac\n";
+const WRAPPER_SCRIPT: &str = "#!/bin/sh\ncase \" $* \" in\n\
+     *\" -b \"*) exec \"$MANUAL_PROGRAM\" \"$@\" ;;\n\
+     *) exec \"$MANUAL_PROGRAM\" -b \"$MANUAL_BROKERS\" \"$@\" ;;\nesac\n";
 
 /// The Kafka scripts that pages use, with their main classes.
 const SCRIPTS: [(&str, &str); 3] = [
@@ -29,7 +29,7 @@ const SCRIPTS: [(&str, &str); 3] = [
 
 /// The environment of one page.
 pub(super) struct Fixture {
-    kind: Kind,
+    kind: BrokerKind,
     dir: PathBuf,
     cluster: Option<Cluster>,
     /// Servers started by the page's own commands, with their node IDs.
@@ -41,9 +41,9 @@ pub(super) struct Fixture {
 
 impl Fixture {
     /// Creates the working directory without starting any broker.
-    pub(super) fn new(kind: &Kind, name: &str) -> Result<Self, Failure> {
-        let folder = target().join(format!("manual/{name}-{}", std::process::id()));
-        add_tool(&folder, "highwater", HIGHWATER)?;
+    pub(super) fn new(kind: &BrokerKind, name: &str) -> Result<Self, Failure> {
+        let dir = target().join(format!("manual/{name}-{}", std::process::id()));
+        add_tool(&dir, "highwater", WRAPPER_SCRIPT)?;
         let mut names = Vec::new();
         for host in 1..=4 {
             for port in [9092, 9093] {
@@ -52,7 +52,7 @@ impl Fixture {
         }
         Ok(Self {
             kind: kind.clone(),
-            dir: folder,
+            dir,
             cluster: None,
             servers: Vec::new(),
             names,
@@ -69,7 +69,7 @@ impl Fixture {
     }
 
     /// Replaces the current cluster with a new one.
-    fn start(&mut self, kind: &Kind, mut layout: Layout) -> Result<(), Failure> {
+    fn start(&mut self, kind: &BrokerKind, mut layout: Layout) -> Result<(), Failure> {
         layout.first_id = 1;
         self.cluster = None;
         let mut cluster = Cluster::start(kind, &layout)?;
@@ -101,14 +101,14 @@ impl Fixture {
     }
 
     /// Starts the Kafka cluster that a `cluster:` directive names.
-    pub(super) fn start_kafka(&mut self, which: &str) -> Result<(), Failure> {
-        let (java, layout) = match which {
+    pub(super) fn start_kafka(&mut self, cluster_kind: &str) -> Result<(), Failure> {
+        let (java, layout) = match cluster_kind {
             "Kafka" => (java(), Layout::combined(3)),
             "Kafka in ZooKeeper" => (kafka_3(), Layout::in_zookeeper(3, 1)),
-            _ => return Err(format!("unknown cluster: {which}")),
+            _ => return Err(format!("unknown cluster: {cluster_kind}")),
         };
         let java = java.map_err(|missing| missing.to_string())?;
-        self.start(&Kind::Kafka(java), layout)
+        self.start(&BrokerKind::Kafka(java), layout)
     }
 
     /// Runs a command as a reader would type it.
@@ -120,9 +120,11 @@ impl Fixture {
                 let name = file.rsplit('/').next().unwrap_or(file);
                 self.start_server(name, &command.replace(file, name))
             }
-            ["nodes", what] => self.nodes(what),
-            ["node", what, id] => self.node(what, id),
-            ["place", topic, ..] => self.place(topic, words.get(2..).unwrap_or_default()),
+            ["nodes", action] => self.restart_all_nodes(action),
+            ["node", action, id] => self.run_node_action(action, id),
+            ["place", topic, ..] => {
+                self.create_assigned_topic(topic, words.get(2..).unwrap_or_default())
+            }
             _ => {
                 self.ensure_cluster()?;
                 self.shell(command).output()
@@ -131,20 +133,19 @@ impl Fixture {
     }
 
     /// Checks that a command and its options exist, without running it.
-    // RENAME exists check_command_exists
-    pub(super) fn exists(&self, command: &str) -> Result<(), Failure> {
-        let asked = self.shell(&format!("{command} --help")).output()?;
-        let found = match asked.all().contains("a value is required for") {
+    pub(super) fn check_command_exists(&self, command: &str) -> Result<(), Failure> {
+        let output = self.shell(&format!("{command} --help")).output()?;
+        let result = match output.combined_text().contains("a value is required for") {
             true => Ok(()),
-            false => asked.success().map(drop),
+            false => output.success().map(drop),
         };
-        found.map_err(|why| format!("`{command}`: {why}"))
+        result.map_err(|reason| format!("`{command}`: {reason}"))
     }
 
     fn shell(&self, command: &str) -> Run {
         let program = match &self.kind {
-            Kind::Highwater(program) => program.clone(),
-            Kind::Kafka(_) => PathBuf::new(),
+            BrokerKind::Highwater(program) => program.clone(),
+            BrokerKind::Kafka(_) => PathBuf::new(),
         };
         let path = std::env::var("PATH").unwrap_or_default();
         Run::new("sh")
@@ -159,8 +160,8 @@ impl Fixture {
     /// Replaces the page's addresses and paths with local ones.
     fn localize(&self, text: &str) -> String {
         let mut text = text.to_owned();
-        for (name, here) in &self.names {
-            text = text.replace(name, here);
+        for (name, local) in &self.names {
+            text = text.replace(name, local);
         }
         let first = self.brokers.split(',').next().unwrap_or_default();
         text.replace("localhost:9092", first)
@@ -169,12 +170,12 @@ impl Fixture {
     /// Replaces local addresses and paths with those of the page, keeping columns aligned.
     pub(super) fn delocalize(&self, text: &str) -> String {
         let mut text = text.to_owned();
-        for (name, here) in &self.names {
-            let padding = " ".repeat(here.len().saturating_sub(name.len()));
-            text = text.replace(&format!("{here}  "), &format!("{name}{padding}  "));
-            text = text.replace(here, name);
+        for (name, local) in &self.names {
+            let padding = " ".repeat(local.len().saturating_sub(name.len()));
+            text = text.replace(&format!("{local}  "), &format!("{name}{padding}  "));
+            text = text.replace(local, name);
         }
-        narrowed(&text)
+        narrow_columns(&text)
     }
 
     /// Writes a file from the page, adapted so that several nodes can share one machine.
@@ -216,11 +217,11 @@ impl Fixture {
         let (_, address) = address.ok_or("the file advertises no listener")?;
         let mut running = self.shell(&format!("exec {command}")).start(&log)?;
         until(START_TIMEOUT, "the server responds", || {
-            let asked = self
+            let output = self
                 .shell(&format!("highwater -b {address} topic list"))
                 .output()?;
             match running.is_alive() {
-                true => Ok(asked.is_success().then_some(())),
+                true => Ok(output.is_success().then_some(())),
                 false => Err(running.log_text()),
             }
         })?;
@@ -233,19 +234,18 @@ impl Fixture {
 
     /// Handles `nodes highwater` and `nodes kafka`, which restart all nodes as that product on the
     /// same data.
-    // RENAME nodes restart_all_nodes
-    fn nodes(&mut self, what: &str) -> Result<Output, Failure> {
-        let kind = match what {
+    fn restart_all_nodes(&mut self, action: &str) -> Result<Output, Failure> {
+        let kind = match action {
             "highwater" => self.kind.clone(),
-            "kafka" => Kind::Kafka(java().map_err(|missing| missing.to_string())?),
-            _ => return Err(format!("nodes {what}: expected highwater or kafka")),
+            "kafka" => BrokerKind::Kafka(java().map_err(|missing| missing.to_string())?),
+            _ => return Err(format!("nodes {action}: expected highwater or kafka")),
         };
         let cluster = self.cluster.as_mut().ok_or("there is no cluster")?;
         let running = cluster.running_brokers();
         // Signal all nodes at once, because Kafka's last controllers would wait a long time for the
         // others.
         for process in running.iter().filter_map(|id| cluster.process_id(*id)) {
-            signal(process, "TERM")?;
+            send_signal(process, "TERM")?;
         }
         for id in running {
             cluster.node(id)?.stop()?;
@@ -256,31 +256,33 @@ impl Fixture {
     }
 
     /// Handles `place orders 1,2,3 2,3,1`, which creates a topic with this replica assignment.
-    // RENAME place create_assigned_topic
-    fn place(&mut self, topic: &str, partitions: &[&str]) -> Result<Output, Failure> {
+    fn create_assigned_topic(
+        &mut self,
+        topic: &str,
+        partitions: &[&str],
+    ) -> Result<Output, Failure> {
         self.ensure_cluster()?;
-        let mut placed = Vec::new();
+        let mut assignment = Vec::new();
         for partition in partitions {
             let ids = partition.split(',').map(str::parse);
             let ids = ids.collect::<Result<Vec<i32>, _>>();
-            placed.push(ids.map_err(|_| format!("{partition} is not a list of brokers"))?);
+            assignment.push(ids.map_err(|_| format!("{partition} is not a list of brokers"))?);
         }
-        let placed: Vec<&[i32]> = placed.iter().map(Vec::as_slice).collect();
+        let assignment: Vec<&[i32]> = assignment.iter().map(Vec::as_slice).collect();
         let admin = match &self.cluster {
             Some(cluster) => cluster.admin(),
             None => Admin::of(self.brokers.split(',').map(str::to_owned).collect()),
         };
-        admin.create(&NewTopic::placed(topic, &placed))?;
+        admin.create(&NewTopic::with_assignment(topic, &assignment))?;
         Ok(success_output(""))
     }
 
     /// Handles commands such as `node stop 3`, which stand for an operator's actions on another
     /// machine. `node become 3` restarts a Kafka node as Highwater.
-    // RENAME node run_node_action
-    fn node(&mut self, what: &str, id: &str) -> Result<Output, Failure> {
-        let own = self.servers.iter().position(|(server, _)| server == id);
-        if let Some(own) = own.filter(|_| what == "stop") {
-            let (_, mut server) = self.servers.remove(own);
+    fn run_node_action(&mut self, action: &str, id: &str) -> Result<Output, Failure> {
+        let server_index = self.servers.iter().position(|(server, _)| server == id);
+        if let Some(server_index) = server_index.filter(|_| action == "stop") {
+            let (_, mut server) = self.servers.remove(server_index);
             return match server.terminate(STOP_TIMEOUT) {
                 true => Ok(success_output("")),
                 false => Err(format!("node {id} does not stop")),
@@ -293,7 +295,7 @@ impl Fixture {
             .ok_or("the page has its own brokers")?;
         let id = id.parse().map_err(|_| format!("{id} is not a node ID"))?;
         let node = cluster.node(id)?;
-        match what {
+        match action {
             "start" => node.start()?,
             "stop" => node.stop()?,
             "kill" => node.kill(),
@@ -307,7 +309,7 @@ impl Fixture {
             }
             _ => {
                 return Err(format!(
-                    "node {what}: expected start, stop, kill, empty or become"
+                    "node {action}: expected start, stop, kill, empty or become"
                 ));
             }
         }
@@ -322,15 +324,15 @@ fn node_id(properties: &str) -> &str {
     id.unwrap_or("1")
 }
 
-fn add_tool(folder: &Path, name: &str, script: &str) -> Result<(), Failure> {
-    let tools = folder.join("bin");
+fn add_tool(dir: &Path, name: &str, script: &str) -> Result<(), Failure> {
+    let tools = dir.join("bin");
     let path = tools.join(name);
     std::fs::create_dir_all(&tools)
         .and_then(|()| std::fs::write(&path, script))
         .map_err(|error| format!("{}: {error}", path.display()))?;
     let path = path.display().to_string();
-    let made = Run::new("chmod").args(["+x", &path]).output()?;
-    made.success().map(drop)
+    let chmod = Run::new("chmod").args(["+x", &path]).output()?;
+    chmod.success().map(drop)
 }
 
 /// Returns a successful [`Output`] for one of the runner's built-in commands.
@@ -351,13 +353,3 @@ impl Drop for Fixture {
         drop(std::fs::remove_dir_all(Path::new(&self.dir)));
     }
 }
-// RENAME all what action
-// RENAME all which cluster_kind
-// RENAME all asked output
-// RENAME all found result
-// RENAME all here local
-// RENAME all own server_index
-// RENAME all made chmod
-// RENAME all placed assignment
-// RENAME all why reason
-// RENAME all folder dir

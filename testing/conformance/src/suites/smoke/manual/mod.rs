@@ -7,7 +7,7 @@ mod page;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use crate::harness::brokers::Kind;
+use crate::harness::brokers::BrokerKind;
 use crate::harness::cluster::until;
 use crate::report::Outcome;
 use crate::suites::procedures;
@@ -58,51 +58,52 @@ impl Options {
 }
 
 /// Runs the examples and returns one outcome per page.
-// RENAME local left skipped
-pub fn check(kind: &Kind, choice: &Options) -> Result<Vec<Outcome>, Failure> {
+pub fn check(kind: &BrokerKind, options: &Options) -> Result<Vec<Outcome>, Failure> {
     let mut outcomes = vec![Outcome::of(
         "manual: a wrong example is found",
-        finds_mistakes(kind),
+        check_mistakes_are_detected(kind),
     )];
     for path in pages()? {
         let name = path.strip_prefix(root()).unwrap_or(&path);
         let name = name.display().to_string();
-        if !choice.pages.is_empty() && !choice.pages.iter().any(|word| name.contains(word)) {
+        if !options.pages.is_empty() && !options.pages.iter().any(|word| name.contains(word)) {
             continue;
         }
         let text = std::fs::read_to_string(&path).map_err(|error| format!("{name}: {error}"))?;
-        let ran = run(kind, &name, &text, choice);
-        let left = ran.as_ref().map_or(0, |ran| ran.skipped);
-        let result =
-            ran.and_then(|ran| update_or_report(&path, &name, &text, ran.mistakes, choice));
-        let what = match left {
+        let page_result = run(kind, &name, &text, options);
+        let skipped = page_result
+            .as_ref()
+            .map_or(0, |page_result| page_result.skipped);
+        let result = page_result.and_then(|page_result| {
+            update_or_report(&path, &name, &text, page_result.mistakes, options)
+        });
+        let description = match skipped {
             0 => format!("manual: {name}"),
-            left => format!("manual: {name}, except {left} examples that need Kafka"),
+            skipped => format!("manual: {name}, except {skipped} examples that need Kafka"),
         };
-        outcomes.push(Outcome::of(what, result));
+        outcomes.push(Outcome::of(description, result));
     }
     Ok(outcomes)
 }
 
 /// Writes the actual output into the page if requested, and fails on the remaining mistakes.
-// RENAME local left remaining
 fn update_or_report(
     path: &Path,
     name: &str,
     text: &str,
-    mistakes: Vec<Mistake>,
-    choice: &Options,
+    mistakes: Vec<ExampleError>,
+    options: &Options,
 ) -> Result<(), Failure> {
-    let is_written = |mistake: &Mistake| choice.update && mistake.mismatch.is_some();
-    let (written, left): (Vec<_>, Vec<_>) = mistakes.into_iter().partition(is_written);
+    let is_written = |mistake: &ExampleError| options.update && mistake.mismatch.is_some();
+    let (written, remaining): (Vec<_>, Vec<_>) = mistakes.into_iter().partition(is_written);
     if !written.is_empty() {
         std::fs::write(path, with_actual_output(text, &written))
             .map_err(|error| format!("{name}: {error}"))?;
     }
-    let lines = left
+    let lines = remaining
         .iter()
         .map(|mistake| format!("{name}:{}: {}", mistake.line, mistake.reason));
-    match left[..] {
+    match remaining[..] {
         [] => Ok(()),
         _ => Err(lines.collect::<Vec<_>>().join("\n")),
     }
@@ -111,8 +112,9 @@ fn update_or_report(
 /// Returns the README, the changelog and the pages of the manual.
 fn pages() -> Result<Vec<PathBuf>, Failure> {
     let docs = root().join("docs");
-    let found = std::fs::read_dir(&docs).map_err(|error| format!("{}: {error}", docs.display()))?;
-    let mut pages: Vec<PathBuf> = found.flatten().map(|entry| entry.path()).collect();
+    let entries =
+        std::fs::read_dir(&docs).map_err(|error| format!("{}: {error}", docs.display()))?;
+    let mut pages: Vec<PathBuf> = entries.flatten().map(|entry| entry.path()).collect();
     pages.retain(|path| path.extension().is_some_and(|extension| extension == "md"));
     // The `procedures` suite tests that page on dedicated clusters.
     pages.retain(|path| !path.ends_with(procedures::PAGE));
@@ -124,19 +126,18 @@ fn pages() -> Result<Vec<PathBuf>, Failure> {
 
 /// An error in an example.
 #[derive(Debug)]
-// RENAME Mistake ExampleError
-struct Mistake {
+struct ExampleError {
     line: usize,
     reason: String,
     /// The expected and the actual output, if they differ.
     mismatch: Option<(ExpectedOutput, String)>,
 }
 
-impl Mistake {
-    fn new(line: usize, why: String) -> Self {
+impl ExampleError {
+    fn new(line: usize, reason: String) -> Self {
         Self {
             line,
-            reason: why,
+            reason,
             mismatch: None,
         }
     }
@@ -145,28 +146,32 @@ impl Mistake {
 /// The result of running a page.
 #[derive(Debug)]
 struct PageResult {
-    mistakes: Vec<Mistake>,
+    mistakes: Vec<ExampleError>,
     /// Number of examples that were skipped because they need Java.
     skipped: usize,
 }
 
 /// Runs all examples of a page, continuing after mistakes.
-// RENAME local what action
-fn run(kind: &Kind, name: &str, text: &str, choice: &Options) -> Result<PageResult, Failure> {
+fn run(
+    kind: &BrokerKind,
+    name: &str,
+    text: &str,
+    options: &Options,
+) -> Result<PageResult, Failure> {
     let mut fixture = Fixture::new(kind, &name.replace(['/', '.'], "-"))?;
-    if choice.with_kafka {
+    if options.with_kafka {
         fixture.add_scripts()?;
     }
-    let mut ran = PageResult {
+    let mut page_result = PageResult {
         mistakes: unknown_metrics(text)?,
         skipped: 0,
     };
     let mut is_without_cluster = false;
-    for Step { line, action: what } in page::steps(text) {
-        let failed = |why| Mistake::new(line, why);
-        let result = match what {
-            Action::Cluster(which) if choice.with_kafka => {
-                fixture.start_kafka(&which).map_err(failed)
+    for Step { line, action } in page::parse_steps(text) {
+        let failed = |reason| ExampleError::new(line, reason);
+        let result = match action {
+            Action::Cluster(cluster_kind) if options.with_kafka => {
+                fixture.start_kafka(&cluster_kind).map_err(failed)
             }
             Action::Cluster(_) => {
                 is_without_cluster = true;
@@ -175,41 +180,41 @@ fn run(kind: &Kind, name: &str, text: &str, choice: &Options) -> Result<PageResu
             Action::Prepare(_) | Action::File { .. } if is_without_cluster => Ok(()),
             Action::Run { commands, .. }
                 if is_without_cluster
-                    || !choice.with_kafka && commands.iter().any(|it| page::needs_java(it)) =>
+                    || !options.with_kafka && commands.iter().any(|it| page::needs_java(it)) =>
             {
-                ran.skipped += 1;
+                page_result.skipped += 1;
                 let mut ours = commands
                     .iter()
                     .filter_map(|command| page::highwater_invocation(command));
-                ours.try_for_each(|command| fixture.exists(command).map_err(failed))
+                ours.try_for_each(|command| fixture.check_command_exists(command).map_err(failed))
             }
             Action::Run {
                 commands,
                 code,
-                shown,
-            } => run_example(&mut fixture, &commands, code, shown, choice.update),
+                expected_output: shown,
+            } => run_example(&mut fixture, &commands, code, shown, options.update),
             Action::Prepare(commands) => commands
                 .iter()
                 .try_for_each(|command| expect_exit_code(&mut fixture, command, 0))
                 .map_err(failed),
-            Action::Exists(command) => fixture.exists(&command).map_err(failed),
+            Action::Exists(command) => fixture.check_command_exists(&command).map_err(failed),
             Action::File { name, text } => fixture.write(&name, &text).map_err(failed),
-            Action::Mistake(why) => Err(failed(why)),
+            Action::Mistake(reason) => Err(failed(reason)),
         };
-        let mistake = result.err().map(|mistake| Mistake { line, ..mistake });
-        ran.mistakes.extend(mistake);
+        let mistake = result.err().map(|mistake| ExampleError { line, ..mistake });
+        page_result.mistakes.extend(mistake);
     }
-    Ok(ran)
+    Ok(page_result)
 }
 
 /// Returns a mistake for each metric name or prefix that is not in `docs/METRICS.md`.
-fn unknown_metrics(page: &str) -> Result<Vec<Mistake>, Failure> {
+fn unknown_metrics(page: &str) -> Result<Vec<ExampleError>, Failure> {
     let reference = root().join("docs/METRICS.md");
-    let known = std::fs::read_to_string(&reference)
+    let documented = std::fs::read_to_string(&reference)
         .map_err(|error| format!("{}: {error}", reference.display()))?;
     let metrics = page::metrics(page).into_iter();
-    let unknown = metrics.filter(|(_, name)| !known.contains(name));
-    let mistake = |(line, name)| Mistake::new(line, format!("there is no metric {name}"));
+    let unknown = metrics.filter(|(_, name)| !documented.contains(name));
+    let mistake = |(line, name)| ExampleError::new(line, format!("there is no metric {name}"));
     Ok(unknown.map(mistake).collect())
 }
 
@@ -218,44 +223,52 @@ fn run_example(
     fixture: &mut Fixture,
     commands: &[String],
     code: i32,
-    shown: Option<ExpectedOutput>,
+    expected: Option<ExpectedOutput>,
     update: bool,
-) -> Result<(), Mistake> {
-    let failed = |why| Mistake::new(0, why);
+) -> Result<(), ExampleError> {
+    let failed = |reason| ExampleError::new(0, reason);
     let Some((last, before)) = commands.split_last() else {
         return Ok(());
     };
     for command in before {
         expect_exit_code(fixture, command, 0).map_err(failed)?;
     }
-    let Some(shown) = shown else {
+    let Some(expected) = expected else {
         return expect_exit_code(fixture, last, code)
             .map(drop)
             .map_err(failed);
     };
     let mut printed = None;
-    let limit = if update { UPDATE_TIMEOUT } else { TIMEOUT };
-    let mut look = || {
+    let timeout = if update { UPDATE_TIMEOUT } else { TIMEOUT };
+    let mut compare_output = || {
         printed = None;
         let output = fixture.run(last)?;
         if output.code != Some(code) {
             return Err(format!("unexpected result: {}", output.failure_message()));
         }
-        let text = fixture.delocalize(&output.all());
-        let difference = compare::difference(&shown.text, &text);
+        let text = fixture.delocalize(&output.combined_text());
+        let difference = compare::difference(&expected.text, &text);
         printed = Some(text);
         match difference {
-            Some((shown, printed)) => Err(format!("\n  shown:   {shown}\n  printed: {printed}")),
+            Some((expected, printed)) => {
+                Err(format!("\n  shown:   {expected}\n  printed: {printed}"))
+            }
             None => Ok(Some(())),
         }
     };
-    let alike = match is_read_only(last) {
-        true => until(limit, &format!("`{last}` prints what is shown"), look),
-        false => look().map(drop).map_err(|why| format!("`{last}`: {why}")),
+    let result = match is_read_only(last) {
+        true => until(
+            timeout,
+            &format!("`{last}` prints what is shown"),
+            compare_output,
+        ),
+        false => compare_output()
+            .map(drop)
+            .map_err(|reason| format!("`{last}`: {reason}")),
     };
-    alike.map_err(|why| Mistake {
-        mismatch: printed.map(|printed| (shown, printed)),
-        ..failed(why)
+    result.map_err(|reason| ExampleError {
+        mismatch: printed.map(|printed| (expected, printed)),
+        ..failed(reason)
     })
 }
 
@@ -276,41 +289,42 @@ fn expect_exit_code(fixture: &mut Fixture, command: &str, code: i32) -> Result<(
     };
     match is_read_only(command) {
         true => until(TIMEOUT, &format!("`{command}` exits with {code}"), run),
-        false => run().map(drop).map_err(|why| format!("`{command}`: {why}")),
+        false => run()
+            .map(drop)
+            .map_err(|reason| format!("`{command}`: {reason}")),
     }
 }
 
 /// Returns the page with its expected output replaced by the actual output.
-fn with_actual_output(page: &str, mistakes: &[Mistake]) -> String {
+fn with_actual_output(page: &str, mistakes: &[ExampleError]) -> String {
     let mut lines: Vec<String> = page.lines().map(str::to_owned).collect();
     // Replace from the bottom up, so that earlier line numbers stay valid.
     let mut blocks: Vec<&(ExpectedOutput, String)> = mistakes
         .iter()
         .filter_map(|it| it.mismatch.as_ref())
         .collect();
-    blocks.sort_by_key(|(shown, _)| std::cmp::Reverse(shown.lines.start));
-    for (shown, printed) in blocks {
-        let indent = " ".repeat(shown.indent);
-        let printed = compare::shortened(&shown.text, printed);
+    blocks.sort_by_key(|(expected, _)| std::cmp::Reverse(expected.lines.start));
+    for (expected, printed) in blocks {
+        let indent = " ".repeat(expected.indent);
+        let printed = compare::abbreviate_like(&expected.text, printed);
         let printed = printed
             .lines()
             .map(|line| format!("{indent}{line}").trim_end().to_owned());
-        lines.splice(shown.lines.clone(), printed);
+        lines.splice(expected.lines.clone(), printed);
     }
     lines.join("\n") + "\n"
 }
 
 /// A page with known mistakes on lines 2, 9 and 13.
-// RENAME WRONG PAGE_WITH_MISTAKES
-const WRONG: &str = "```sh\nhighwater topic create orders --partitions 2\nseq 3 | highwater \
-                     produce orders\nhighwater consume orders --from-beginning --exit-at-end | wc \
-                     -l\n```\n```text\n4\n```\nSee `highwater topic describe --healthy`.\n\n<!-- \
-                     exit code: 3 -->\n```sh\nhighwater topic delete orders\n```\n";
+const PAGE_WITH_MISTAKES: &str = "```sh\nhighwater topic create orders --partitions 2\n\
+     seq 3 | highwater produce orders\n\
+     highwater consume orders --from-beginning --exit-at-end | wc -l\n```\n```text\n4\n```\n\
+     See `highwater topic describe --healthy`.\n\n<!-- exit code: 3 -->\n```sh\n\
+     highwater topic delete orders\n```\n";
 
 /// Checks that the runner detects wrong output, an unknown option and a wrong exit code.
-// RENAME finds_mistakes check_mistakes_are_detected
-fn finds_mistakes(kind: &Kind) -> Result<(), Failure> {
-    let mistakes = run(kind, "wrong", WRONG, &Options::default())?.mistakes;
+fn check_mistakes_are_detected(kind: &BrokerKind) -> Result<(), Failure> {
+    let mistakes = run(kind, "wrong", PAGE_WITH_MISTAKES, &Options::default())?.mistakes;
     let lines: Vec<usize> = mistakes.iter().map(|mistake| mistake.line).collect();
     match lines[..] {
         [2, 13, 9] => Ok(()),
@@ -325,14 +339,18 @@ mod tests {
     #[test]
     fn update_replaces_only_expected_output() {
         let page = "a\n```sh\nhighwater x\n```\n  ```text\n  old\n  ```\nb\n";
-        let steps = page::steps(page);
-        let Action::Run { shown, .. } = &steps[0].action else {
+        let steps = page::parse_steps(page);
+        let Action::Run {
+            expected_output: shown,
+            ..
+        } = &steps[0].action
+        else {
             panic!("{steps:?}");
         };
-        let shown = shown.clone().expect("a shown output");
-        let mistake = Mistake {
-            mismatch: Some((shown, "NEW  \n\n more\n".to_owned())),
-            ..Mistake::new(2, String::new())
+        let expected = shown.clone().expect("a shown output");
+        let mistake = ExampleError {
+            mismatch: Some((expected, "NEW  \n\n more\n".to_owned())),
+            ..ExampleError::new(2, String::new())
         };
         assert_eq!(
             with_actual_output(page, &[mistake]),
@@ -340,14 +358,3 @@ mod tests {
         );
     }
 }
-// RENAME all choice options
-// RENAME all ran page_result
-// RENAME all what description
-// RENAME all found entries
-// RENAME all known documented
-// RENAME all which cluster_kind
-// RENAME all shown expected
-// RENAME all look compare_output
-// RENAME all alike result
-// RENAME all limit timeout
-// RENAME all why reason

@@ -17,8 +17,7 @@ pub(super) enum Action {
     Run {
         commands: Vec<String>,
         code: i32,
-        // RENAME shown expected_output
-        shown: Option<ExpectedOutput>,
+        expected_output: Option<ExpectedOutput>,
     },
     /// Setup commands from an HTML comment, which readers do not see.
     Prepare(Vec<String>),
@@ -59,15 +58,14 @@ struct Directives {
 }
 
 /// Parses a page into steps.
-// RENAME steps parse_steps
-pub(super) fn steps(page: &str) -> Vec<Step> {
+pub(super) fn parse_steps(page: &str) -> Vec<Step> {
     let lines: Vec<&str> = page.lines().collect();
     let mut steps = Vec::new();
-    let mut wishes = Directives::default();
+    let mut directives = Directives::default();
     let mut prose = Vec::new();
     let mut at = 0;
     while let Some(line) = lines.get(at) {
-        let begun = at;
+        let start = at;
         let text = line.trim_start();
         if let Some(language) = text.strip_prefix("```") {
             let indent = line.len() - text.len();
@@ -78,20 +76,20 @@ pub(super) fn steps(page: &str) -> Vec<Step> {
                 .collect();
             at += inside.len() + 2;
             let block = Block {
-                first: begun + 1,
+                first: start + 1,
                 indent,
                 language,
                 lines: inside,
             };
-            add_block(&mut steps, &block, &std::mem::take(&mut wishes));
+            add_block(&mut steps, &block, &std::mem::take(&mut directives));
         } else if text.starts_with("<!--") {
             let inside = lines.iter().skip(at);
             let count = inside.take_while(|line| !line.contains("-->")).count() + 1;
             at += count;
-            let comment = lines.get(begun..at.min(lines.len())).unwrap_or_default();
-            add_comment(&mut steps, begun + 1, &comment.join("\n"), &mut wishes);
+            let comment = lines.get(start..at.min(lines.len())).unwrap_or_default();
+            add_comment(&mut steps, start + 1, &comment.join("\n"), &mut directives);
         } else {
-            prose.push((begun + 1, *line));
+            prose.push((start + 1, *line));
             at += 1;
         }
     }
@@ -99,18 +97,22 @@ pub(super) fn steps(page: &str) -> Vec<Step> {
     steps
 }
 
-fn add_block(steps: &mut Vec<Step>, block: &Block<'_>, wishes: &Directives) {
+fn add_block(steps: &mut Vec<Step>, block: &Block<'_>, directives: &Directives) {
     let line = block.first + 1;
-    let mut add = |what| steps.push(Step { line, action: what });
-    let commands = commands(&block.lines);
-    let is_ours = commands
+    let mut add = |action| steps.push(Step { line, action });
+    let commands = split_commands(&block.lines);
+    let uses_highwater = commands
         .iter()
         .any(|command| highwater_invocation(command).is_some());
-    let runs = is_ours || commands.iter().any(|command| needs_java(command));
+    let runs = uses_highwater || commands.iter().any(|command| needs_java(command));
     match block.language {
         "text" => {
             if let Some(Step {
-                action: Action::Run { shown, .. },
+                action:
+                    Action::Run {
+                        expected_output: shown,
+                        ..
+                    },
                 ..
             }) = steps.last_mut()
             {
@@ -121,7 +123,9 @@ fn add_block(steps: &mut Vec<Step>, block: &Block<'_>, wishes: &Directives) {
                 });
             }
         }
-        _ if is_ours && (wishes.is_not_run || commands.iter().any(|it| changes_machine(it))) => {
+        _ if uses_highwater
+            && (directives.is_not_run || commands.iter().any(|it| changes_machine(it))) =>
+        {
             for command in commands
                 .iter()
                 .filter_map(|command| highwater_invocation(command))
@@ -131,10 +135,10 @@ fn add_block(steps: &mut Vec<Step>, block: &Block<'_>, wishes: &Directives) {
         }
         "" | "sh" if runs => add(Action::Run {
             commands,
-            code: wishes.code,
-            shown: None,
+            code: directives.code,
+            expected_output: None,
         }),
-        _ if is_ours => add(Action::Mistake(
+        _ if uses_highwater => add(Action::Mistake(
             "a block with highwater commands begins with ```sh, one with their output with ```text"
                 .to_owned(),
         )),
@@ -150,19 +154,21 @@ fn add_block(steps: &mut Vec<Step>, block: &Block<'_>, wishes: &Directives) {
     }
 }
 
-fn add_comment(steps: &mut Vec<Step>, line: usize, comment: &str, wishes: &mut Directives) {
+fn add_comment(steps: &mut Vec<Step>, line: usize, comment: &str, directives: &mut Directives) {
     let text = comment.trim().trim_start_matches("<!--");
     let text = text.trim_end_matches("-->").trim();
-    let mut add = |what| steps.push(Step { line, action: what });
+    let mut add = |action| steps.push(Step { line, action });
     let (word, rest) = text.split_once(':').unwrap_or((text, ""));
     match word {
-        "run" => add(Action::Prepare(commands(&rest.lines().collect::<Vec<_>>()))),
+        "run" => add(Action::Prepare(split_commands(
+            &rest.lines().collect::<Vec<_>>(),
+        ))),
         "exit code" => match rest.trim().parse() {
-            Ok(code) => wishes.code = code,
+            Ok(code) => directives.code = code,
             Err(_) => add(Action::Mistake(format!("{rest} is not an exit code"))),
         },
         "cluster" => add(Action::Cluster(rest.trim().to_owned())),
-        "not run" if !rest.trim().is_empty() => wishes.is_not_run = true,
+        "not run" if !rest.trim().is_empty() => directives.is_not_run = true,
         _ => add(Action::Mistake(format!(
             "unknown comment `{word}`: there are `run: COMMANDS`, `exit code: N`, `cluster: KIND` \
              and `not run: REASON`"
@@ -171,16 +177,14 @@ fn add_comment(steps: &mut Vec<Step>, line: usize, comment: &str, wishes: &mut D
 }
 
 /// Splits lines into commands, dropping comments and joining backslash continuations.
-// RENAME local begun continued
-// RENAME commands split_commands
-fn commands(lines: &[&str]) -> Vec<String> {
+fn split_commands(lines: &[&str]) -> Vec<String> {
     let mut commands = Vec::new();
-    let mut begun = String::new();
+    let mut continued = String::new();
     for line in lines.iter().map(|line| line.trim()) {
         match line.strip_suffix('\\') {
-            Some(part) => begun.push_str(part),
+            Some(part) => continued.push_str(part),
             None => {
-                let command = std::mem::take(&mut begun) + line;
+                let command = std::mem::take(&mut continued) + line;
                 if !command.is_empty() && !command.starts_with('#') {
                     commands.push(command);
                 }
@@ -218,13 +222,13 @@ pub(super) fn highwater_invocation(command: &str) -> Option<&str> {
 pub(super) fn metrics(page: &str) -> Vec<(usize, &str)> {
     let is_letter = |letter: char| letter.is_ascii_alphanumeric() || matches!(letter, '_' | '.');
     let is_metric = |word: &&str| word.starts_with("kafka_") || word.starts_with("highwater_");
-    let mut found = Vec::new();
+    let mut names = Vec::new();
     for (number, line) in (1..).zip(page.lines()) {
         let words = line.split(|letter| !is_letter(letter));
         let words = words.map(|word| word.trim_end_matches('.'));
-        found.extend(words.filter(is_metric).map(|word| (number, word)));
+        names.extend(words.filter(is_metric).map(|word| (number, word)));
     }
-    found
+    names
 }
 
 /// Returns the inline commands in backquotes, which may span lines.
@@ -242,8 +246,8 @@ fn inline_commands(prose: &[(usize, &str)]) -> Vec<Step> {
                     None => Some((*line, String::new())),
                     Some((line, code)) => {
                         if code.starts_with("highwater ") {
-                            let what = Action::Exists(code);
-                            steps.push(Step { line, action: what });
+                            let action = Action::Exists(code);
+                            steps.push(Step { line, action });
                         }
                         None
                     }
@@ -264,11 +268,11 @@ fn inline_commands(prose: &[(usize, &str)]) -> Vec<Step> {
 mod tests {
     use super::*;
 
-    fn run(commands: &[&str], code: i32, shown: Option<ExpectedOutput>) -> Action {
+    fn run(commands: &[&str], code: i32, expected_output: Option<ExpectedOutput>) -> Action {
         Action::Run {
             commands: commands.iter().map(|&command| command.into()).collect(),
             code,
-            shown,
+            expected_output,
         }
     }
 
@@ -279,21 +283,21 @@ mod tests {
                     ```sh\n   # all of it\n   seq 3 | highwater produce a\n   highwater consume a \
                     \\\n     -e\n   ```\n\n\x20  ```text\n   1\n     2\n   ```\n```\n# \
                     a.properties\nnode.id=1\n```\n";
-        let steps = steps(page);
-        let what: Vec<&Action> = steps.iter().map(|step| &step.action).collect();
-        let shown = ExpectedOutput {
+        let steps = parse_steps(page);
+        let action: Vec<&Action> = steps.iter().map(|step| &step.action).collect();
+        let expected_output = ExpectedOutput {
             lines: 17..19,
             indent: 3,
             text: "1\n  2".to_owned(),
         };
         assert_eq!(
-            what,
+            action,
             [
                 &Action::Prepare(vec!["highwater topic create a".to_owned()]),
                 &run(
                     &["seq 3 | highwater produce a", "highwater consume a -e"],
                     1,
-                    Some(shown)
+                    Some(expected_output)
                 ),
                 &Action::File {
                     name: "a.properties".to_owned(),
@@ -310,7 +314,7 @@ mod tests {
     fn unrunnable_blocks_and_bad_directives_are_mistakes() {
         let count = |page: &str| {
             let is_mistake = |step: &&Step| matches!(step.action, Action::Mistake(_));
-            steps(page).iter().filter(is_mistake).count()
+            parse_steps(page).iter().filter(is_mistake).count()
         };
         assert_eq!(count("```json\nhighwater topic list\n```\n"), 1);
         assert_eq!(count("```json\nseq 1 | highwater produce a\n```\n"), 1);
@@ -331,14 +335,14 @@ mod tests {
         let page =
             "<!-- not run: it needs two machines -->\n```sh\nsudo highwater server a # now\n```\n";
         assert_eq!(
-            steps(page)[0].action,
+            parse_steps(page)[0].action,
             Action::Exists("highwater server a".into())
         );
         for command in [
             "sudo highwater topic list",
             "highwater topic list > /etc/topics",
         ] {
-            let steps = steps(&format!("```sh\n{command}\n```\n"));
+            let steps = parse_steps(&format!("```sh\n{command}\n```\n"));
             assert_eq!(
                 steps[0].action,
                 Action::Exists("highwater topic list".into())
@@ -346,9 +350,3 @@ mod tests {
         }
     }
 }
-// RENAME all wishes directives
-// RENAME all what action
-// RENAME all begun start
-// RENAME all found names
-// RENAME all shown expected_output
-// RENAME all is_ours uses_highwater

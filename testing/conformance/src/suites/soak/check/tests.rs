@@ -123,14 +123,13 @@ fn only_last_acknowledged_or_uncertain_offset_is_valid() {
     );
     (0..5).for_each(|operation| history.add_commit("group", 0, operation));
     let is_valid = |offset: &i64| {
-        let found = CommittedOffset {
+        let committed = CommittedOffset {
             node: 0,
             group: "group".to_owned(),
             partition: 0,
             offset: *offset,
         };
-        check_offset(&history, &found).is_none()
+        check_offset(&history, &committed).is_none()
     };
     assert_eq!((-1..6).filter(is_valid).collect::<Vec<_>>(), [1, 2]);
 }
-// RENAME all found committed

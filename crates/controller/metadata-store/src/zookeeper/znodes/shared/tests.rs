@@ -34,8 +34,8 @@ fn image(records: &[Record]) -> Image {
 
 /// Returns the path and data of each write that `records` cause in the tree `before`.
 fn planned_writes(before: &ZnodeCache, records: &[Record]) -> Result<Vec<(String, Value)>, String> {
-    let known = read_records(before, EPOCH).expect("readable");
-    let before_image = image(&known);
+    let existing = read_records(before, EPOCH).expect("readable");
+    let before_image = image(&existing);
     let at = before_image.position().offset.next();
     let (after, delta) = replay(&before_image, at, EPOCH, records).expect("consistent");
     let change = ImageChange {
@@ -85,7 +85,7 @@ fn acl(name: &str, pattern_type: i8, principal: &str) -> AccessControlEntryRecor
 
 #[test]
 fn acls_written_by_kafka_are_read() {
-    let kafkas = cache_of(&[
+    let kafka_cache = cache_of(&[
         ("/kafka-acl/TransactionalId", ""),
         (
             "/kafka-acl/Topic/orders",
@@ -97,7 +97,7 @@ fn acls_written_by_kafka_are_read() {
             r#"{"version":1,"acls":[{"principal":"User:*","permissionType":"Allow","operation":"Describe","host":"10.0.0.1"}]}"#,
         ),
     ]);
-    let records = read_records(&kafkas, EPOCH).expect("readable");
+    let records = read_records(&kafka_cache, EPOCH).expect("readable");
     let numbers = records.iter().map(|record| match record {
         Record::AccessControlEntry(it) => (
             (it.resource_type, it.pattern_type, it.resource_name.as_str()),
@@ -159,8 +159,8 @@ fn acls_are_written_in_kafka_format_with_notification() {
         ]
     );
     for name in ["a/b", "..", "", "a\u{7f}", "🦀"] {
-        let refused = planned_writes(&ZnodeCache::new(), &[acl(name, 3, "User:a").into()]);
-        let reason = refused.expect_err("invalid znode name");
+        let rejected = planned_writes(&ZnodeCache::new(), &[acl(name, 3, "User:a").into()]);
+        let reason = rejected.expect_err("invalid znode name");
         assert!(reason.contains("ZooKeeper cannot store an ACL"), "{reason}");
     }
 }
@@ -189,8 +189,8 @@ fn malformed_znode_is_not_overwritten() {
 fn updating_user_znode_preserves_unknown_config_keys() {
     let data = json!({"version": 1,
         "config": {"SCRAM-SHA-256": CREDENTIAL, "producer_byte_rate": "1024", "other": "x"}});
-    let kafkas = cache_of(&[("/config/users/CN%3Da", &data.to_string())]);
-    let records = read_records(&kafkas, EPOCH).expect("readable");
+    let kafka_cache = cache_of(&[("/config/users/CN%3Da", &data.to_string())]);
+    let records = read_records(&kafka_cache, EPOCH).expect("readable");
     let [
         Record::UserScramCredential(credential),
         Record::ClientQuota(quota),
@@ -217,8 +217,8 @@ fn updating_user_znode_preserves_unknown_config_keys() {
         value: 50.0,
         ..quota.clone()
     };
-    let written =
-        planned_writes(&kafkas, &[removal.into(), changed.into()]).expect("records can be stored");
+    let written = planned_writes(&kafka_cache, &[removal.into(), changed.into()])
+        .expect("records can be stored");
     let config = json!({"producer_byte_rate": "1024", "request_percentage": "50.0", "other": "x"});
     assert_eq!(
         written,
@@ -252,7 +252,7 @@ fn user_client_quota_creates_and_deletes_parent_znodes() {
     let paths = |written: Vec<(String, Value)>| -> Vec<String> {
         written.into_iter().map(|(path, _)| path).collect()
     };
-    let made =
+    let created =
         paths(planned_writes(&ZnodeCache::new(), &[quota(false)]).expect("records can be stored"));
     let notification = "/config/changes/config_change_";
     let expected = [
@@ -261,8 +261,8 @@ fn user_client_quota_creates_and_deletes_parent_znodes() {
         "/config/users/a/clients/<default>",
         notification,
     ];
-    assert_eq!(made, expected);
-    let there = cache_of(&[
+    assert_eq!(created, expected);
+    let cache = cache_of(&[
         ("/config/users/a", ""),
         ("/config/users/a/clients", ""),
         (
@@ -270,7 +270,7 @@ fn user_client_quota_creates_and_deletes_parent_znodes() {
             r#"{"version":1,"config":{"consumer_byte_rate":"5"}}"#,
         ),
     ]);
-    let deleted = paths(planned_writes(&there, &[quota(true)]).expect("records can be stored"));
+    let deleted = paths(planned_writes(&cache, &[quota(true)]).expect("records can be stored"));
     let expected = [
         "/config/users/a/clients/<default>",
         "/config/users/a/clients",
@@ -290,16 +290,19 @@ fn legacy_user_znodes_are_migrated_to_kafka_paths() {
         server_key: "the server key".as_bytes().into(),
         iterations: 4096,
     };
-    let newer = content::record(&user("newer").into()).expect("encoded");
+    let newer = content::encode_record(&user("newer").into()).expect("encoded");
     let newer = String::from_utf8(newer.to_vec()).expect("text");
     let data = json!({"version": 1, "config": {"SCRAM-SHA-256": CREDENTIAL}}).to_string();
     let old = "/highwater/security/scram:1:alice";
     let before = cache_of(&[("/config/users/alice", &data), (old, &newer)]);
     let records = read_records(&before, EPOCH).expect("readable");
     let image = image(&records);
-    let kept = &image.security_and_quotas().scram_credentials;
-    let found = kept.get(&("alice".into(), 1)).expect("she is there");
-    assert_eq!(&*found.salt, b"newer", "the legacy znode takes precedence");
+    let credentials = &image.security_and_quotas().scram_credentials;
+    let credential = credentials.get(&("alice".into(), 1)).expect("she is there");
+    assert_eq!(
+        &*credential.salt, b"newer",
+        "the legacy znode takes precedence"
+    );
     let mut shared = SharedZnodes::from_cache(&before);
     let parts = super::super::migrate_legacy_security_znodes(&before, &image, &mut shared);
     let written: Vec<_> = parts.iter().flat_map(|part| &part.writes).collect();
@@ -331,10 +334,3 @@ pub(in crate::zookeeper::znodes) fn random_entity(random: &mut Random) -> Vec<En
     };
     kinds.iter().map(part).collect()
 }
-// RENAME all known existing
-// RENAME all kafkas kafka_cache
-// RENAME all refused rejected
-// RENAME all made created
-// RENAME all there cache
-// RENAME all kept credentials
-// RENAME all found credential

@@ -20,17 +20,17 @@ use protocol::messages::list_partition_reassignments::{
 use protocol::messages::unregister_broker::UnregisterBrokerRequest;
 use protocol::messages::unregister_controller::UnregisterControllerRequest;
 
-use super::{MISSING, REMOTE_TOPIC, Recorder, TOPIC, text};
+use super::{MISSING_TOPIC, REMOTE_TOPIC, Recorder, TOPIC, text};
 use crate::Failure;
 
 pub(super) fn run_cases(recorder: &mut Recorder) -> Result<(), Failure> {
-    elect(recorder)?;
-    reassign(recorder)?;
+    election_cases(recorder)?;
+    reassignment_cases(recorder)?;
     alter_log_dirs(recorder)?;
-    describe(recorder)?;
-    coordinators(recorder)?;
-    producer_ids(recorder)?;
-    for (what, name, version) in [
+    describe_cases(recorder)?;
+    find_coordinator_cases(recorder)?;
+    init_producer_id_cases(recorder)?;
+    for (case, name, version) in [
         ("an empty name", "", "1"),
         ("a name with a blank", "a b", "1"),
         ("an empty version", "a", ""),
@@ -40,7 +40,7 @@ pub(super) fn run_cases(recorder: &mut Recorder) -> Result<(), Failure> {
             client_software_version: text(version),
             ..ApiVersionsRequest::default()
         };
-        recorder.record_with(what, 3, &request, |response| response.api_keys.clear())?;
+        recorder.record_with(case, 3, &request, |response| response.api_keys.clear())?;
     }
     misrouted_connections(recorder)?;
     for broker_id in [7, -1] {
@@ -56,12 +56,12 @@ pub(super) fn run_cases(recorder: &mut Recorder) -> Result<(), Failure> {
 /// Sends ApiVersions requests whose expected cluster ID and node ID are correct, wrong or
 /// incomplete.
 fn misrouted_connections(recorder: &mut Recorder) -> Result<(), Failure> {
-    let own = recorder.cluster_id.clone();
-    for (what, cluster_id, node_id) in [
-        ("this broker", Some(own.clone()), 0),
-        ("another broker", Some(own.clone()), 9),
+    let actual_id = recorder.cluster_id.clone();
+    for (case, cluster_id, node_id) in [
+        ("this broker", Some(actual_id.clone()), 0),
+        ("another broker", Some(actual_id.clone()), 9),
         ("another cluster", Some(text("another")), 0),
-        ("a cluster alone", Some(own), -1),
+        ("a cluster alone", Some(actual_id), -1),
         ("a broker alone", None, 0),
     ] {
         let request = ApiVersionsRequest {
@@ -70,7 +70,7 @@ fn misrouted_connections(recorder: &mut Recorder) -> Result<(), Failure> {
             cluster_id,
             node_id,
         };
-        recorder.record_with(what, 5, &request, |response| {
+        recorder.record_with(case, 5, &request, |response| {
             if response.error_code == 0 {
                 *response = ApiVersionsResponse::default();
             }
@@ -79,10 +79,9 @@ fn misrouted_connections(recorder: &mut Recorder) -> Result<(), Failure> {
     Ok(())
 }
 
-// RENAME elect election_cases
-fn elect(recorder: &mut Recorder) -> Result<(), Failure> {
-    for (what, election_type, topic, partition) in [
-        ("an unknown topic", 0, MISSING, 0),
+fn election_cases(recorder: &mut Recorder) -> Result<(), Failure> {
+    for (case, election_type, topic, partition) in [
+        ("an unknown topic", 0, MISSING_TOPIC, 0),
         ("a name that is none", 0, "a b", 0),
         ("an unknown partition", 0, TOPIC, 9),
         ("a negative partition", 0, TOPIC, -1),
@@ -101,17 +100,16 @@ fn elect(recorder: &mut Recorder) -> Result<(), Failure> {
         };
         for version in [0, 2] {
             if version > 0 || election_type == 0 {
-                recorder.record(what, version, &request)?;
+                recorder.record(case, version, &request)?;
             }
         }
     }
     Ok(())
 }
 
-// RENAME reassign reassignment_cases
-fn reassign(recorder: &mut Recorder) -> Result<(), Failure> {
+fn reassignment_cases(recorder: &mut Recorder) -> Result<(), Failure> {
     let cases: [(&str, &str, i32, Option<&[i32]>); 9] = [
-        ("an unknown topic", MISSING, 0, Some(&[0])),
+        ("an unknown topic", MISSING_TOPIC, 0, Some(&[0])),
         ("an unknown partition", TOPIC, 9, Some(&[0])),
         ("a negative partition", TOPIC, -1, Some(&[0])),
         ("to nobody", TOPIC, 0, Some(&[])),
@@ -121,7 +119,7 @@ fn reassign(recorder: &mut Recorder) -> Result<(), Failure> {
         ("to where it is", TOPIC, 0, Some(&[0])),
         ("nothing to cancel", TOPIC, 0, None),
     ];
-    for (what, topic, partition_index, replicas) in cases {
+    for (case, topic, partition_index, replicas) in cases {
         let partition = ReassignablePartition {
             partition_index,
             replicas: replicas.map(<[i32]>::to_vec),
@@ -135,9 +133,9 @@ fn reassign(recorder: &mut Recorder) -> Result<(), Failure> {
             topics: vec![topic],
             ..AlterPartitionReassignmentsRequest::default()
         };
-        recorder.record(what, 0, &request)?;
+        recorder.record(case, 0, &request)?;
     }
-    for (what, topic) in [("an unknown topic", MISSING), ("a topic", TOPIC)] {
+    for (case, topic) in [("an unknown topic", MISSING_TOPIC), ("a topic", TOPIC)] {
         let topic = ListPartitionReassignmentsTopics {
             name: text(topic),
             partition_indexes: vec![0, 9],
@@ -146,7 +144,7 @@ fn reassign(recorder: &mut Recorder) -> Result<(), Failure> {
             timeout_ms: 5000,
             topics: Some(vec![topic]),
         };
-        recorder.record(what, 0, &request)?;
+        recorder.record(case, 0, &request)?;
     }
     let all = ListPartitionReassignmentsRequest {
         timeout_ms: 5000,
@@ -156,14 +154,14 @@ fn reassign(recorder: &mut Recorder) -> Result<(), Failure> {
 }
 
 fn alter_log_dirs(recorder: &mut Recorder) -> Result<(), Failure> {
-    for (what, path, topic, partition) in [
+    for (case, path, topic, partition) in [
         ("an unknown directory", "/nowhere", TOPIC, 0),
         ("a relative directory", "nowhere", TOPIC, 0),
         ("no directory", "", TOPIC, 0),
         (
             "an unknown directory for an unknown topic",
             "/nowhere",
-            MISSING,
+            MISSING_TOPIC,
             0,
         ),
     ] {
@@ -178,11 +176,11 @@ fn alter_log_dirs(recorder: &mut Recorder) -> Result<(), Failure> {
         let request = AlterReplicaLogDirsRequest {
             dirs: vec![directory],
         };
-        recorder.record(what, 2, &request)?;
+        recorder.record(case, 2, &request)?;
     }
-    let known = recorder.directory()?;
+    let log_dir = recorder.log_directory()?;
     let mut cases = vec![
-        ("an unknown topic", MISSING, 0),
+        ("an unknown topic", MISSING_TOPIC, 0),
         ("an unknown partition", TOPIC, 9),
         ("to where it is", TOPIC, 0),
     ];
@@ -190,25 +188,24 @@ fn alter_log_dirs(recorder: &mut Recorder) -> Result<(), Failure> {
         recorder.create_remote_topic(REMOTE_TOPIC)?;
         cases.push(("of another broker's replica", REMOTE_TOPIC, 0));
     }
-    for (what, topic, partition) in cases {
+    for (case, topic, partition) in cases {
         let topic = AlterReplicaLogDirTopic {
             name: text(topic),
             partitions: vec![partition],
         };
         let directory = AlterReplicaLogDir {
-            path: known.clone(),
+            path: log_dir.clone(),
             topics: vec![topic],
         };
         let request = AlterReplicaLogDirsRequest {
             dirs: vec![directory],
         };
-        recorder.record(what, 1, &request)?;
+        recorder.record(case, 1, &request)?;
     }
     Ok(())
 }
 
-// RENAME describe describe_cases
-fn describe(recorder: &mut Recorder) -> Result<(), Failure> {
+fn describe_cases(recorder: &mut Recorder) -> Result<(), Failure> {
     for endpoint_type in [0, 1, 2, 9] {
         let request = DescribeClusterRequest {
             endpoint_type,
@@ -221,8 +218,8 @@ fn describe(recorder: &mut Recorder) -> Result<(), Failure> {
         ..DescribeClusterRequest::default()
     };
     recorder.record("allowed operations", 0, &operations)?;
-    for (what, topic, partition) in [
-        ("an unknown topic", MISSING, 0),
+    for (case, topic, partition) in [
+        ("an unknown topic", MISSING_TOPIC, 0),
         ("an unknown partition", TOPIC, 9),
         ("a partition", TOPIC, 1),
     ] {
@@ -233,7 +230,7 @@ fn describe(recorder: &mut Recorder) -> Result<(), Failure> {
         let request = DescribeLogDirsRequest {
             topics: Some(vec![topic]),
         };
-        recorder.record_with(what, 4, &request, |response| {
+        recorder.record_with(case, 4, &request, |response| {
             for directory in &mut response.results {
                 directory.log_dir = text("<directory>");
                 directory.total_bytes = 0;
@@ -241,8 +238,8 @@ fn describe(recorder: &mut Recorder) -> Result<(), Failure> {
             }
         })?;
     }
-    for (what, topic, partition) in [
-        ("an unknown topic", MISSING, 0),
+    for (case, topic, partition) in [
+        ("an unknown topic", MISSING_TOPIC, 0),
         ("an unknown partition", "__cluster_metadata", 1),
     ] {
         let partitions = vec![PartitionData {
@@ -256,15 +253,14 @@ fn describe(recorder: &mut Recorder) -> Result<(), Failure> {
             topics: vec![topic],
         };
         for version in [0, 2] {
-            recorder.record(what, version, &request)?;
+            recorder.record(case, version, &request)?;
         }
     }
     Ok(())
 }
 
-// RENAME coordinators find_coordinator_cases
-fn coordinators(recorder: &mut Recorder) -> Result<(), Failure> {
-    for (what, key_type, key) in [
+fn find_coordinator_cases(recorder: &mut Recorder) -> Result<(), Failure> {
+    for (case, key_type, key) in [
         ("of an unknown type", 9, "g"),
         ("of a negative type", -1, "g"),
         ("of a share group without its topic", 2, "g"),
@@ -286,15 +282,14 @@ fn coordinators(recorder: &mut Recorder) -> Result<(), Failure> {
                 key_type,
                 coordinator_keys: many,
             };
-            recorder.record(what, version, &request)?;
+            recorder.record(case, version, &request)?;
         }
     }
     let none = FindCoordinatorRequest::default();
     recorder.record("of nothing", 4, &none)
 }
 
-// RENAME producer_ids init_producer_id_cases
-fn producer_ids(recorder: &mut Recorder) -> Result<(), Failure> {
+fn init_producer_id_cases(recorder: &mut Recorder) -> Result<(), Failure> {
     let none = InitProducerIdRequest::default();
     let none = InitProducerIdRequest {
         transactional_id: None,
@@ -334,13 +329,13 @@ fn producer_ids(recorder: &mut Recorder) -> Result<(), Failure> {
             },
         ),
     ];
-    for (what, request) in cases {
+    for (case, request) in cases {
         for version in [0, 3, 5] {
             // The producer ID and epoch fields were added in version 3.
             if version < 3 && request.producer_id + i64::from(request.producer_epoch) > -2 {
                 continue;
             }
-            recorder.record_with(what, version, &request, |response| {
+            recorder.record_with(case, version, &request, |response| {
                 if response.producer_id >= 0 {
                     response.producer_id = 0;
                 }
@@ -349,6 +344,3 @@ fn producer_ids(recorder: &mut Recorder) -> Result<(), Failure> {
     }
     Ok(())
 }
-// RENAME all what case
-// RENAME all own actual_id
-// RENAME all known log_dir

@@ -10,18 +10,18 @@ use protocol::messages::incremental_alter_configs::{
 };
 use protocol::messages::list_config_resources::ListConfigResourcesRequest;
 
-use super::{MISSING, Recorder, TOPIC, text};
+use super::{MISSING_TOPIC, Recorder, TOPIC, text};
 use crate::Failure;
 
 const TOPIC_RESOURCE: i8 = 2;
 const BROKER_RESOURCE: i8 = 4;
 
 pub(super) fn run_cases(recorder: &mut Recorder) -> Result<(), Failure> {
-    describe(recorder)?;
-    incremental(recorder)?;
+    describe_cases(recorder)?;
+    incremental_alter_cases(recorder)?;
     incremental_resources(recorder)?;
     alter_configs(recorder)?;
-    for (what, types) in [
+    for (case, types) in [
         ("an unknown type", vec![7]),
         ("a negative type", vec![-1]),
         ("type zero", vec![0]),
@@ -31,15 +31,14 @@ pub(super) fn run_cases(recorder: &mut Recorder) -> Result<(), Failure> {
         let request = ListConfigResourcesRequest {
             resource_types: types,
         };
-        recorder.record(what, 1, &request)?;
+        recorder.record(case, 1, &request)?;
     }
     recorder.record("an old version", 0, &ListConfigResourcesRequest::default())
 }
 
-// RENAME describe describe_cases
-fn describe(recorder: &mut Recorder) -> Result<(), Failure> {
+fn describe_cases(recorder: &mut Recorder) -> Result<(), Failure> {
     let cases: [(&str, i8, &str, Option<&[&str]>); 13] = [
-        ("an unknown topic", TOPIC_RESOURCE, MISSING, None),
+        ("an unknown topic", TOPIC_RESOURCE, MISSING_TOPIC, None),
         ("a name that is none", TOPIC_RESOURCE, "a b", None),
         ("an empty topic", TOPIC_RESOURCE, "", None),
         (
@@ -73,7 +72,7 @@ fn describe(recorder: &mut Recorder) -> Result<(), Failure> {
         ("an unknown type", 99, "x", None),
         ("a logger of another broker", 8, "7", None),
     ];
-    for (what, resource_type, name, keys) in cases {
+    for (case, resource_type, name, keys) in cases {
         for version in [1, 4] {
             let resource = DescribeConfigsResource {
                 resource_type,
@@ -85,7 +84,7 @@ fn describe(recorder: &mut Recorder) -> Result<(), Failure> {
                 include_synonyms: true,
                 include_documentation: false,
             };
-            recorder.record_with(what, version, &request, |response| {
+            recorder.record_with(case, version, &request, |response| {
                 // If all configs are returned, comparing one of them is enough.
                 for resource in &mut response.results {
                     resource.configs.retain(|config| {
@@ -99,8 +98,7 @@ fn describe(recorder: &mut Recorder) -> Result<(), Failure> {
     Ok(())
 }
 
-// RENAME set config_op
-fn set(name: &str, config_operation: i8, value: Option<&str>) -> AlterableConfig {
+fn config_op(name: &str, config_operation: i8, value: Option<&str>) -> AlterableConfig {
     AlterableConfig {
         name: text(name),
         config_operation,
@@ -108,8 +106,11 @@ fn set(name: &str, config_operation: i8, value: Option<&str>) -> AlterableConfig
     }
 }
 
-// RENAME change resource_change
-fn change(resource_type: i8, name: &str, configs: Vec<AlterableConfig>) -> AlterConfigsResource {
+fn resource_change(
+    resource_type: i8,
+    name: &str,
+    configs: Vec<AlterableConfig>,
+) -> AlterConfigsResource {
     AlterConfigsResource {
         resource_type,
         resource_name: text(name),
@@ -124,136 +125,153 @@ fn incremental_request(resources: Vec<AlterConfigsResource>) -> IncrementalAlter
     }
 }
 
-// RENAME incremental incremental_alter_cases
-fn incremental(recorder: &mut Recorder) -> Result<(), Failure> {
+fn incremental_alter_cases(recorder: &mut Recorder) -> Result<(), Failure> {
     let cases = [
-        ("a good one", vec![set("retention.ms", 0, Some("1000"))]),
+        (
+            "a good one",
+            vec![config_op("retention.ms", 0, Some("1000"))],
+        ),
         (
             "an unknown setting",
-            vec![set("no.such.setting", 0, Some("1"))],
+            vec![config_op("no.such.setting", 0, Some("1"))],
         ),
         (
             "an unknown setting deleted",
-            vec![set("no.such.setting", 1, None)],
+            vec![config_op("no.such.setting", 1, None)],
         ),
         (
             "a value that is none",
-            vec![set("retention.ms", 0, Some("soon"))],
+            vec![config_op("retention.ms", 0, Some("soon"))],
         ),
-        ("an empty value", vec![set("retention.ms", 0, Some(""))]),
+        (
+            "an empty value",
+            vec![config_op("retention.ms", 0, Some(""))],
+        ),
         (
             "a value below the least",
-            vec![set("min.insync.replicas", 0, Some("0"))],
+            vec![config_op("min.insync.replicas", 0, Some("0"))],
         ),
-        ("no value", vec![set("retention.ms", 0, None)]),
+        ("no value", vec![config_op("retention.ms", 0, None)]),
         (
             "an unknown operation",
-            vec![set("retention.ms", 9, Some("1"))],
+            vec![config_op("retention.ms", 9, Some("1"))],
         ),
         (
             "a negative operation",
-            vec![set("retention.ms", -1, Some("1"))],
+            vec![config_op("retention.ms", -1, Some("1"))],
         ),
         (
             "appended to what is no list",
-            vec![set("retention.ms", 2, Some("1"))],
+            vec![config_op("retention.ms", 2, Some("1"))],
         ),
         (
             "taken from what is no list",
-            vec![set("retention.ms", 3, Some("1"))],
+            vec![config_op("retention.ms", 3, Some("1"))],
         ),
         (
             "appended to a list",
-            vec![set("cleanup.policy", 2, Some("compact"))],
+            vec![config_op("cleanup.policy", 2, Some("compact"))],
         ),
         (
             "appended what cannot be",
-            vec![set("cleanup.policy", 2, Some("x"))],
+            vec![config_op("cleanup.policy", 2, Some("x"))],
         ),
-        ("appended nothing", vec![set("cleanup.policy", 2, None)]),
-        ("an empty name", vec![set("", 0, Some("1"))]),
+        (
+            "appended nothing",
+            vec![config_op("cleanup.policy", 2, None)],
+        ),
+        ("an empty name", vec![config_op("", 0, Some("1"))]),
         (
             "a setting twice",
             vec![
-                set("retention.ms", 0, Some("1")),
-                set("retention.ms", 1, None),
+                config_op("retention.ms", 0, Some("1")),
+                config_op("retention.ms", 1, None),
             ],
         ),
         ("nothing", Vec::new()),
     ];
-    for (what, configs) in cases {
+    for (case, configs) in cases {
         recorder.record(
-            what,
+            case,
             1,
-            &incremental_request(vec![change(TOPIC_RESOURCE, TOPIC, configs)]),
+            &incremental_request(vec![resource_change(TOPIC_RESOURCE, TOPIC, configs)]),
         )?;
     }
     Ok(())
 }
 
 fn incremental_resources(recorder: &mut Recorder) -> Result<(), Failure> {
-    let good = || vec![set("retention.ms", 0, Some("1000"))];
-    let broker = || vec![set("log.retention.ms", 0, Some("1000"))];
+    let good = || vec![config_op("retention.ms", 0, Some("1000"))];
+    let broker = || vec![config_op("log.retention.ms", 0, Some("1000"))];
     let cases = [
         (
             "an unknown topic",
-            vec![change(TOPIC_RESOURCE, MISSING, good())],
+            vec![resource_change(TOPIC_RESOURCE, MISSING_TOPIC, good())],
         ),
         (
             "a topic that is none",
-            vec![change(TOPIC_RESOURCE, "a b", good())],
+            vec![resource_change(TOPIC_RESOURCE, "a b", good())],
         ),
-        ("an empty topic", vec![change(TOPIC_RESOURCE, "", good())]),
-        ("type zero", vec![change(0, "x", good())]),
-        ("an unknown type", vec![change(99, "x", good())]),
+        (
+            "an empty topic",
+            vec![resource_change(TOPIC_RESOURCE, "", good())],
+        ),
+        ("type zero", vec![resource_change(0, "x", good())]),
+        ("an unknown type", vec![resource_change(99, "x", good())]),
         (
             "a broker that is no number",
-            vec![change(BROKER_RESOURCE, "seven", broker())],
+            vec![resource_change(BROKER_RESOURCE, "seven", broker())],
         ),
         (
             "a negative broker",
-            vec![change(BROKER_RESOURCE, "-1", broker())],
+            vec![resource_change(BROKER_RESOURCE, "-1", broker())],
         ),
-        ("the broker", vec![change(BROKER_RESOURCE, "0", broker())]),
-        ("all brokers", vec![change(BROKER_RESOURCE, "", broker())]),
+        (
+            "the broker",
+            vec![resource_change(BROKER_RESOURCE, "0", broker())],
+        ),
+        (
+            "all brokers",
+            vec![resource_change(BROKER_RESOURCE, "", broker())],
+        ),
         (
             "a setting of the broker that cannot change",
-            vec![change(
+            vec![resource_change(
                 BROKER_RESOURCE,
                 "0",
-                vec![set("log.dirs", 0, Some("x"))],
+                vec![config_op("log.dirs", 0, Some("x"))],
             )],
         ),
         (
             "a value of the broker that is none",
-            vec![change(
+            vec![resource_change(
                 BROKER_RESOURCE,
                 "0",
-                vec![set("log.retention.ms", 0, Some("x"))],
+                vec![config_op("log.retention.ms", 0, Some("x"))],
             )],
         ),
         (
             "a topic twice",
             vec![
-                change(TOPIC_RESOURCE, TOPIC, good()),
-                change(TOPIC_RESOURCE, TOPIC, good()),
+                resource_change(TOPIC_RESOURCE, TOPIC, good()),
+                resource_change(TOPIC_RESOURCE, TOPIC, good()),
             ],
         ),
         (
             "an unknown operation before a good one",
             vec![
-                change(
+                resource_change(
                     TOPIC_RESOURCE,
                     TOPIC,
-                    vec![set("retention.ms", 9, Some("1"))],
+                    vec![config_op("retention.ms", 9, Some("1"))],
                 ),
-                change(BROKER_RESOURCE, "", broker()),
+                resource_change(BROKER_RESOURCE, "", broker()),
             ],
         ),
         ("no resource", Vec::new()),
     ];
-    for (what, resources) in cases {
-        recorder.record_with(what, 1, &incremental_request(resources), |response| {
+    for (case, resources) in cases {
+        recorder.record_with(case, 1, &incremental_request(resources), |response| {
             response
                 .responses
                 .sort_by_key(|response| format!("{response:?}"));
@@ -277,7 +295,7 @@ fn alter_configs(recorder: &mut Recorder) -> Result<(), Failure> {
         ("a good one", vec![resource(TOPIC_RESOURCE, TOPIC, good())]),
         (
             "an unknown topic",
-            vec![resource(TOPIC_RESOURCE, MISSING, good())],
+            vec![resource(TOPIC_RESOURCE, MISSING_TOPIC, good())],
         ),
         (
             "a topic that is none",
@@ -313,12 +331,12 @@ fn alter_configs(recorder: &mut Recorder) -> Result<(), Failure> {
             vec![resource(TOPIC_RESOURCE, TOPIC, [good(), good()].concat())],
         ),
     ];
-    for (what, resources) in cases {
+    for (case, resources) in cases {
         let request = AlterConfigsRequest {
             resources,
             validate_only: true,
         };
-        recorder.record_with(what, 2, &request, |response| {
+        recorder.record_with(case, 2, &request, |response| {
             response
                 .responses
                 .sort_by_key(|response| format!("{response:?}"));
@@ -326,4 +344,3 @@ fn alter_configs(recorder: &mut Recorder) -> Result<(), Failure> {
     }
     Ok(())
 }
-// RENAME all what case

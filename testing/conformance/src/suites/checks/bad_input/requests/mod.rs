@@ -36,8 +36,7 @@ const REMOTE_TOPIC: &str = "bad-requests-elsewhere";
 /// Timeout for a new topic to appear in metadata.
 const METADATA_TIMEOUT: std::time::Duration = std::time::Duration::from_secs(20);
 /// A topic that is never created.
-// RENAME MISSING MISSING_TOPIC
-const MISSING: &str = "bad-requests-missing";
+const MISSING_TOPIC: &str = "bad-requests-missing";
 /// Timestamp of the first record. The second is 10 ms later, the third 5 ms later than the first.
 const FIRST_TIME_MS: i64 = 1_600_000_000_000;
 /// A topic ID that does not exist.
@@ -87,12 +86,12 @@ impl Recorder {
 
     /// Creates and fills the topic, and collects the values that differ between brokers.
     fn prepare(&mut self, broker: &Broker) -> Result<(), Failure> {
-        let keep = CreatableTopicConfig {
+        let retention = CreatableTopicConfig {
             name: text("retention.ms"),
             value: Some(text("-1")),
         };
         // Assign both partitions to the broker under test, even in a multi-broker cluster.
-        let here = |partition_index| CreatableReplicaAssignment {
+        let local_replica = |partition_index| CreatableReplicaAssignment {
             partition_index,
             broker_ids: vec![0],
         };
@@ -100,8 +99,8 @@ impl Recorder {
             name: text(TOPIC),
             num_partitions: -1,
             replication_factor: -1,
-            assignments: vec![here(0), here(1)],
-            configs: vec![keep],
+            assignments: vec![local_replica(0), local_replica(1)],
+            configs: vec![retention],
         };
         let create = CreateTopicsRequest {
             topics: vec![topic],
@@ -109,15 +108,15 @@ impl Recorder {
             validate_only: false,
         };
         self.connection.call(5, &create)?;
-        self.fill()?;
+        self.produce_records()?;
         self.warm_up()?;
-        broker.lead("__consumer_offsets")?;
-        let named = MetadataRequestTopic {
+        broker.take_leadership("__consumer_offsets")?;
+        let requested_topic = MetadataRequestTopic {
             name: Some(text(TOPIC)),
             ..MetadataRequestTopic::default()
         };
         let metadata = MetadataRequest {
-            topics: Some(vec![named]),
+            topics: Some(vec![requested_topic]),
             ..MetadataRequest::default()
         };
         let reported = self.connection.call(12, &metadata)?;
@@ -138,37 +137,38 @@ impl Recorder {
         }
         // In a multi-broker cluster, any broker may be reported as the controller.
         let others = 1..broker.addresses().len();
-        let named = others.map(|id| (format!("controller_id: {id},"), "controller_id: 0,"));
-        self.placeholders.extend(named);
+        let requested_topic =
+            others.map(|id| (format!("controller_id: {id},"), "controller_id: 0,"));
+        self.placeholders.extend(requested_topic);
         Ok(())
     }
 
     /// Creates a single-partition topic on another broker and waits until this broker's metadata
     /// has it.
     fn create_remote_topic(&mut self, topic: &str) -> Result<(), Failure> {
-        let there = CreatableReplicaAssignment {
+        let remote_replica = CreatableReplicaAssignment {
             partition_index: 0,
             broker_ids: vec![1],
         };
-        let made = CreatableTopic {
+        let new_topic = CreatableTopic {
             name: text(topic),
             num_partitions: -1,
             replication_factor: -1,
-            assignments: vec![there],
+            assignments: vec![remote_replica],
             configs: Vec::new(),
         };
         let create = CreateTopicsRequest {
-            topics: vec![made],
+            topics: vec![new_topic],
             timeout_ms: 10_000,
             validate_only: false,
         };
         self.connection.call(5, &create)?;
-        let named = MetadataRequestTopic {
+        let requested_topic = MetadataRequestTopic {
             name: Some(text(topic)),
             ..MetadataRequestTopic::default()
         };
         let metadata = MetadataRequest {
-            topics: Some(vec![named]),
+            topics: Some(vec![requested_topic]),
             ..MetadataRequest::default()
         };
         until(METADATA_TIMEOUT, "the topic is known", || {
@@ -179,20 +179,18 @@ impl Recorder {
     }
 
     /// Returns the broker's log directory.
-    // RENAME directory log_directory
-    fn directory(&mut self) -> Result<Text, Failure> {
+    fn log_directory(&mut self) -> Result<Text, Failure> {
         let all = DescribeLogDirsRequest { topics: None };
         let reported = self.connection.call(4, &all)?;
         let first = reported.results.into_iter().next();
         Ok(first.ok_or("no log directory is described")?.log_dir)
     }
 
-    // RENAME fill produce_records
-    fn fill(&mut self) -> Result<(), Failure> {
+    fn produce_records(&mut self) -> Result<(), Failure> {
         let mut batch = BatchBuilder::new(Offset(0));
-        for later in [0, 10, 5] {
+        for delta_ms in [0, 10, 5] {
             batch.append(
-                Timestamp(FIRST_TIME_MS + later),
+                Timestamp(FIRST_TIME_MS + delta_ms),
                 Some(b"k"),
                 Some(b"v"),
                 &[],
@@ -213,16 +211,16 @@ impl Recorder {
             topic_data: vec![topic],
             ..ProduceRequest::default()
         };
-        let end = std::time::Instant::now() + std::time::Duration::from_secs(20);
+        let deadline = std::time::Instant::now() + std::time::Duration::from_secs(20);
         loop {
-            let answer = self.connection.call(9, &produce)?;
-            let partition = answer
+            let response = self.connection.call(9, &produce)?;
+            let partition = response
                 .responses
                 .first()
                 .and_then(|t| t.partition_responses.first());
             match partition.map(|partition| partition.error_code) {
                 Some(0) => return Ok(()),
-                code if std::time::Instant::now() > end => {
+                code if std::time::Instant::now() > deadline => {
                     return Err(format!("cannot produce to {TOPIC}: {code:?}"));
                 }
                 _ => std::thread::sleep(std::time::Duration::from_millis(50)),
@@ -242,10 +240,10 @@ impl Recorder {
             producer_epoch: -1,
             ..InitProducerIdRequest::default()
         };
-        let end = std::time::Instant::now() + std::time::Duration::from_secs(20);
-        while std::time::Instant::now() < end {
-            let found = self.connection.call(3, &find)?.error_code;
-            if (found, self.connection.call(4, &init)?.error_code) == (0, 0) {
+        let deadline = std::time::Instant::now() + std::time::Duration::from_secs(20);
+        while std::time::Instant::now() < deadline {
+            let find_error = self.connection.call(3, &find)?.error_code;
+            if (find_error, self.connection.call(4, &init)?.error_code) == (0, 0) {
                 return Ok(());
             }
             std::thread::sleep(std::time::Duration::from_millis(50));
@@ -271,50 +269,49 @@ impl Recorder {
     where
         R::Response: Debug,
     {
-        let said = match self.connection.call(version, request) {
+        let rendered = match self.connection.call(version, request) {
             Ok(mut response) => {
                 simplify(&mut response);
                 self.normalize(&format!("{response:?}"))
             }
-            Err(why) => {
+            Err(reason) => {
                 self.connection = Connection::open(&self.bootstrap)?;
-                batches::describe_io_error(&why)
+                batches::describe_io_error(&reason)
             }
         };
         let name = R::KEY.name();
         self.responses
-            .push((format!("{name} v{version}, {case}"), said));
+            .push((format!("{name} v{version}, {case}"), rendered));
         Ok(())
     }
 
-    fn normalize(&self, said: &str) -> String {
-        let said = self
+    fn normalize(&self, rendered: &str) -> String {
+        let rendered = self
             .placeholders
             .iter()
-            .fold(said.to_owned(), |said, (own, stands)| {
-                said.replace(own, stands)
+            .fold(rendered.to_owned(), |rendered, (original, placeholder)| {
+                rendered.replace(original, placeholder)
             });
-        mask_error_messages(&said)
+        mask_error_messages(&rendered)
     }
 }
 
 /// Replaces the text of every error message with `said`, unless it is empty or Kafka's `NONE`.
-// RENAME local end closing_quote
-fn mask_error_messages(said: &str) -> String {
+fn mask_error_messages(rendered: &str) -> String {
     const FIELD: &str = "error_message: Some(\"";
     let mut result = String::new();
-    let mut rest = said;
+    let mut rest = rendered;
     while let Some(at) = rest.find(FIELD) {
         let (before, from) = rest.split_at(at + FIELD.len());
         let mut escaped = false;
-        let end = from
+        let closing_quote = from
             .find(|c: char| {
                 let ends = c == '"' && !escaped;
                 escaped = c == '\\' && !escaped;
                 ends
             })
             .unwrap_or(from.len());
-        let (words, after) = from.split_at(end);
+        let (words, after) = from.split_at(closing_quote);
         result.push_str(before);
         result.push_str(if matches!(words, "" | "NONE") {
             words
@@ -333,22 +330,8 @@ mod tests {
 
     #[test]
     fn only_error_message_text_is_masked() {
-        let said = r#"A { error_message: Some("a \"b\" c"), name: "n", error_message: Some("NONE"), error_message: None }"#;
-        let wanted = r#"A { error_message: Some("said"), name: "n", error_message: Some("NONE"), error_message: None }"#;
-        assert_eq!(mask_error_messages(said), wanted);
+        let rendered = r#"A { error_message: Some("a \"b\" c"), name: "n", error_message: Some("NONE"), error_message: None }"#;
+        let expected = r#"A { error_message: Some("said"), name: "n", error_message: Some("NONE"), error_message: None }"#;
+        assert_eq!(mask_error_messages(rendered), expected);
     }
 }
-// RENAME all here local_replica
-// RENAME all there remote_replica
-// RENAME all made new_topic
-// RENAME all named requested_topic
-// RENAME all said rendered
-// RENAME all own original
-// RENAME all stands placeholder
-// RENAME all wanted expected
-// RENAME all found find_error
-// RENAME all end deadline
-// RENAME all later delta_ms
-// RENAME all keep retention
-// RENAME all why reason
-// RENAME all answer response

@@ -14,18 +14,18 @@ use protocol::messages::offset_for_leader_epoch::{
     OffsetForLeaderEpochRequest, OffsetForLeaderPartition, OffsetForLeaderTopic,
 };
 
-use super::{FIRST_TIME_MS, MISSING, MISSING_ID, Recorder, TOPIC, text};
+use super::{FIRST_TIME_MS, MISSING_ID, MISSING_TOPIC, Recorder, TOPIC, text};
 use crate::Failure;
 
 pub(super) fn run_cases(recorder: &mut Recorder) -> Result<(), Failure> {
-    fetch(recorder)?;
+    fetch_cases(recorder)?;
     fetch_limits(recorder)?;
     fetch_sessions(recorder)?;
-    offsets(recorder)?;
-    epochs(recorder)?;
+    list_offsets_cases(recorder)?;
+    leader_epoch_cases(recorder)?;
     delete_records(recorder)?;
-    for (what, topic, partition) in [
-        ("an unknown topic", MISSING, 0),
+    for (case, topic, partition) in [
+        ("an unknown topic", MISSING_TOPIC, 0),
         ("a name that is none", "a b", 0),
         ("an unknown partition", TOPIC, 9),
         ("a negative partition", TOPIC, -1),
@@ -38,7 +38,7 @@ pub(super) fn run_cases(recorder: &mut Recorder) -> Result<(), Failure> {
         let request = DescribeProducersRequest {
             topics: vec![topic],
         };
-        recorder.record(what, 0, &request)?;
+        recorder.record(case, 0, &request)?;
     }
     Ok(())
 }
@@ -68,8 +68,7 @@ fn fetch_request(topic: &str, topic_id: protocol::Uuid, partition: FetchPartitio
     }
 }
 
-// RENAME fetch fetch_cases
-fn fetch(recorder: &mut Recorder) -> Result<(), Failure> {
+fn fetch_cases(recorder: &mut Recorder) -> Result<(), Failure> {
     let id = recorder.topic_id;
     let at_epoch = |epoch| FetchPartition {
         current_leader_epoch: epoch,
@@ -84,7 +83,12 @@ fn fetch(recorder: &mut Recorder) -> Result<(), Failure> {
         ..partition(0, 0)
     };
     let cases = [
-        ("an unknown topic", MISSING, MISSING_ID, partition(0, 0)),
+        (
+            "an unknown topic",
+            MISSING_TOPIC,
+            MISSING_ID,
+            partition(0, 0),
+        ),
         (
             "a name that is none, or no id",
             "a b",
@@ -108,12 +112,12 @@ fn fetch(recorder: &mut Recorder) -> Result<(), Failure> {
         ("negative bytes", TOPIC, id, no_bytes),
     ];
     for version in [4, 11, 12, 18] {
-        for (what, topic, id, partition) in &cases {
+        for (case, topic, id, partition) in &cases {
             if version < 12 && partition.last_fetched_epoch >= 0 {
                 continue;
             }
             let request = fetch_request(topic, *id, partition.clone());
-            recorder.record_with(what, version, &request, strip_records)?;
+            recorder.record_with(case, version, &request, strip_records)?;
         }
     }
     Ok(())
@@ -168,8 +172,8 @@ fn fetch_limits(recorder: &mut Recorder) -> Result<(), Failure> {
             },
         ),
     ];
-    for (what, request) in cases {
-        recorder.record_with(what, 11, &request, strip_records)?;
+    for (case, request) in cases {
+        recorder.record_with(case, 11, &request, strip_records)?;
     }
     Ok(())
 }
@@ -201,20 +205,19 @@ fn fetch_sessions(recorder: &mut Recorder) -> Result<(), Failure> {
         ("a session and a negative epoch", 4711, -5),
     ];
     for version in [7, 18] {
-        for (what, session_id, session_epoch) in cases {
+        for (case, session_id, session_epoch) in cases {
             let request = FetchRequest {
                 session_id,
                 session_epoch,
                 ..fetch_request(TOPIC, id, partition(0, 3))
             };
-            recorder.record(what, version, &request)?;
+            recorder.record(case, version, &request)?;
         }
     }
     Ok(())
 }
 
-// RENAME offsets list_offsets_cases
-fn offsets(recorder: &mut Recorder) -> Result<(), Failure> {
+fn list_offsets_cases(recorder: &mut Recorder) -> Result<(), Failure> {
     let listing = |topic: &str, partition_index, current_leader_epoch, timestamp| {
         let partition = ListOffsetsPartition {
             partition_index,
@@ -232,7 +235,7 @@ fn offsets(recorder: &mut Recorder) -> Result<(), Failure> {
         }
     };
     let cases = [
-        ("an unknown topic", listing(MISSING, 0, -1, -1)),
+        ("an unknown topic", listing(MISSING_TOPIC, 0, -1, -1)),
         ("a name that is none", listing("a b", 0, -1, -1)),
         ("an unknown partition", listing(TOPIC, 9, -1, -1)),
         ("a negative partition", listing(TOPIC, -1, -1, -1)),
@@ -262,8 +265,8 @@ fn offsets(recorder: &mut Recorder) -> Result<(), Failure> {
         ("a time of an empty one", listing(TOPIC, 1, -1, 5)),
     ];
     for version in [1, 6, 7, 8, 9, 10] {
-        for (what, request) in &cases {
-            recorder.record(what, version, request)?;
+        for (case, request) in &cases {
+            recorder.record(case, version, request)?;
         }
     }
     for replica_id in [-2, 0, 7] {
@@ -280,10 +283,9 @@ fn offsets(recorder: &mut Recorder) -> Result<(), Failure> {
     recorder.record("an unknown isolation level", 7, &isolated)
 }
 
-// RENAME epochs leader_epoch_cases
-fn epochs(recorder: &mut Recorder) -> Result<(), Failure> {
+fn leader_epoch_cases(recorder: &mut Recorder) -> Result<(), Failure> {
     let cases = [
-        ("an unknown topic", MISSING, 0, -1, 0),
+        ("an unknown topic", MISSING_TOPIC, 0, -1, 0),
         ("a name that is none", "a b", 0, -1, 0),
         ("an unknown partition", TOPIC, 9, -1, 0),
         ("a negative partition", TOPIC, -1, -1, 0),
@@ -294,7 +296,7 @@ fn epochs(recorder: &mut Recorder) -> Result<(), Failure> {
         ("a later leader epoch", TOPIC, 0, 5, 0),
     ];
     for version in [2, 4] {
-        for (what, topic, partition, current_leader_epoch, leader_epoch) in cases {
+        for (case, topic, partition, current_leader_epoch, leader_epoch) in cases {
             let partition = OffsetForLeaderPartition {
                 partition,
                 current_leader_epoch,
@@ -308,15 +310,15 @@ fn epochs(recorder: &mut Recorder) -> Result<(), Failure> {
                 replica_id: -1,
                 topics: vec![topic],
             };
-            recorder.record(what, version, &request)?;
+            recorder.record(case, version, &request)?;
         }
     }
     Ok(())
 }
 
 fn delete_records(recorder: &mut Recorder) -> Result<(), Failure> {
-    for (what, topic, partition_index, offset) in [
-        ("an unknown topic", MISSING, 0, 1),
+    for (case, topic, partition_index, offset) in [
+        ("an unknown topic", MISSING_TOPIC, 0, 1),
         ("a name that is none", "a b", 0, 1),
         ("an unknown partition", TOPIC, 9, 1),
         ("a negative partition", TOPIC, -1, 1),
@@ -339,7 +341,7 @@ fn delete_records(recorder: &mut Recorder) -> Result<(), Failure> {
             topics: vec![topic],
             timeout_ms: 5000,
         };
-        recorder.record(what, 2, &request)?;
+        recorder.record(case, 2, &request)?;
     }
     let id = recorder.topic_id;
     recorder.record_with(
@@ -349,4 +351,3 @@ fn delete_records(recorder: &mut Recorder) -> Result<(), Failure> {
         strip_records,
     )
 }
-// RENAME all what case

@@ -11,7 +11,7 @@ use protocol::messages::describe_topic_partitions::request::Cursor;
 use protocol::messages::describe_topic_partitions::{DescribeTopicPartitionsRequest, TopicRequest};
 use protocol::messages::metadata::{MetadataRequest, MetadataRequestTopic};
 
-use super::{MISSING, MISSING_ID, Recorder, TOPIC, text};
+use super::{MISSING_ID, MISSING_TOPIC, Recorder, TOPIC, text};
 use crate::Failure;
 
 pub(super) fn run_cases(recorder: &mut Recorder) -> Result<(), Failure> {
@@ -62,8 +62,8 @@ fn create(recorder: &mut Recorder) -> Result<(), Failure> {
         TOPIC,
         "__cluster_metadata",
     ] {
-        let what = format!("a topic named {:.20}", format!("{name:?}"));
-        recorder.record(&what, 7, &validate_request(vec![topic(name, 1, 1)]))?;
+        let case = format!("a topic named {:.20}", format!("{name:?}"));
+        recorder.record(&case, 7, &validate_request(vec![topic(name, 1, 1)]))?;
     }
     for (partitions, replicas) in [
         (0, 1),
@@ -74,9 +74,9 @@ fn create(recorder: &mut Recorder) -> Result<(), Failure> {
         (20_000, 1),
         (0, 0),
     ] {
-        let what = format!("{partitions} partitions of {replicas} replicas");
+        let case = format!("{partitions} partitions of {replicas} replicas");
         recorder.record(
-            &what,
+            &case,
             7,
             &validate_request(vec![topic("new", partitions, replicas)]),
         )?;
@@ -135,8 +135,8 @@ fn create_with_settings(recorder: &mut Recorder) -> Result<(), Failure> {
         ("min.insync.replicas", Some("0")),
         ("", Some("1")),
     ] {
-        let what = format!("{name:?} set to {value:?}");
-        recorder.record(&what, 7, &validate_request(vec![with(name, value)]))?;
+        let case = format!("{name:?} set to {value:?}");
+        recorder.record(&case, 7, &validate_request(vec![with(name, value)]))?;
     }
     Ok(())
 }
@@ -172,51 +172,54 @@ fn create_assigned(recorder: &mut Recorder) -> Result<(), Failure> {
             &[(0, &[0]), (0, &[0])],
         ),
     ];
-    for (what, partitions, replicas, lists) in cases {
+    for (case, partitions, replicas, lists) in cases {
         let topic = assigned("new", partitions, replicas, lists);
-        recorder.record(what, 7, &validate_request(vec![topic]))?;
+        recorder.record(case, 7, &validate_request(vec![topic]))?;
     }
     Ok(())
 }
 
 fn delete(recorder: &mut Recorder) -> Result<(), Failure> {
-    let named = |name: Option<&str>, topic_id| DeleteTopicState {
+    let entry = |name: Option<&str>, topic_id| DeleteTopicState {
         name: name.map(text),
         topic_id,
     };
     let zero = protocol::Uuid::ZERO;
     let cases = [
-        ("an unknown name", vec![named(Some(MISSING), zero)]),
-        ("a name that is none", vec![named(Some("a b"), zero)]),
-        ("an empty name", vec![named(Some(""), zero)]),
-        ("an unknown id", vec![named(None, MISSING_ID)]),
-        ("name and id", vec![named(Some(MISSING), MISSING_ID)]),
-        ("neither name nor id", vec![named(None, zero)]),
+        ("an unknown name", vec![entry(Some(MISSING_TOPIC), zero)]),
+        ("a name that is none", vec![entry(Some("a b"), zero)]),
+        ("an empty name", vec![entry(Some(""), zero)]),
+        ("an unknown id", vec![entry(None, MISSING_ID)]),
+        ("name and id", vec![entry(Some(MISSING_TOPIC), MISSING_ID)]),
+        ("neither name nor id", vec![entry(None, zero)]),
         (
             "an unknown name twice",
-            vec![named(Some(MISSING), zero), named(Some(MISSING), zero)],
+            vec![
+                entry(Some(MISSING_TOPIC), zero),
+                entry(Some(MISSING_TOPIC), zero),
+            ],
         ),
         (
             "an unknown id twice",
-            vec![named(None, MISSING_ID), named(None, MISSING_ID)],
+            vec![entry(None, MISSING_ID), entry(None, MISSING_ID)],
         ),
         (
             "a topic by name and by id",
-            vec![named(Some(TOPIC), zero), named(None, recorder.topic_id)],
+            vec![entry(Some(TOPIC), zero), entry(None, recorder.topic_id)],
         ),
         (
             "a topic by name twice",
-            vec![named(Some(TOPIC), zero), named(Some(TOPIC), zero)],
+            vec![entry(Some(TOPIC), zero), entry(Some(TOPIC), zero)],
         ),
         ("nothing", Vec::new()),
     ];
-    for (what, topics) in cases {
+    for (case, topics) in cases {
         let request = DeleteTopicsRequest {
             topics,
             timeout_ms: 10_000,
             ..DeleteTopicsRequest::default()
         };
-        recorder.record_with(what, 6, &request, |response| {
+        recorder.record_with(case, 6, &request, |response| {
             // The order of the results is unspecified.
             response
                 .responses
@@ -224,7 +227,7 @@ fn delete(recorder: &mut Recorder) -> Result<(), Failure> {
         })?;
     }
     let old = DeleteTopicsRequest {
-        topic_names: vec![text(MISSING)],
+        topic_names: vec![text(MISSING_TOPIC)],
         timeout_ms: 10_000,
         ..DeleteTopicsRequest::default()
     };
@@ -233,7 +236,7 @@ fn delete(recorder: &mut Recorder) -> Result<(), Failure> {
 }
 
 fn create_partitions(recorder: &mut Recorder) -> Result<(), Failure> {
-    let grown = |name: &str, count: i32, lists: Option<&[&[i32]]>| CreatePartitionsTopic {
+    let expand = |name: &str, count: i32, lists: Option<&[&[i32]]>| CreatePartitionsTopic {
         name: text(name),
         count,
         assignments: lists.map(|lists| {
@@ -244,37 +247,40 @@ fn create_partitions(recorder: &mut Recorder) -> Result<(), Failure> {
         }),
     };
     let cases = [
-        ("an unknown topic", vec![grown(MISSING, 3, None)]),
-        ("a name that is none", vec![grown("a b", 3, None)]),
-        ("as many as there are", vec![grown(TOPIC, 2, None)]),
-        ("fewer than there are", vec![grown(TOPIC, 1, None)]),
-        ("no partitions", vec![grown(TOPIC, 0, None)]),
-        ("a negative count", vec![grown(TOPIC, -5, None)]),
-        ("far too many", vec![grown(TOPIC, 20_000, None)]),
-        ("too few lists", vec![grown(TOPIC, 4, Some(&[&[0]]))]),
-        ("too many lists", vec![grown(TOPIC, 3, Some(&[&[0], &[0]]))]),
-        ("no lists", vec![grown(TOPIC, 3, Some(&[]))]),
-        ("an unknown broker", vec![grown(TOPIC, 3, Some(&[&[7]]))]),
-        ("an empty list", vec![grown(TOPIC, 3, Some(&[&[]]))]),
-        ("a broker twice", vec![grown(TOPIC, 3, Some(&[&[0, 0]]))]),
+        ("an unknown topic", vec![expand(MISSING_TOPIC, 3, None)]),
+        ("a name that is none", vec![expand("a b", 3, None)]),
+        ("as many as there are", vec![expand(TOPIC, 2, None)]),
+        ("fewer than there are", vec![expand(TOPIC, 1, None)]),
+        ("no partitions", vec![expand(TOPIC, 0, None)]),
+        ("a negative count", vec![expand(TOPIC, -5, None)]),
+        ("far too many", vec![expand(TOPIC, 20_000, None)]),
+        ("too few lists", vec![expand(TOPIC, 4, Some(&[&[0]]))]),
+        (
+            "too many lists",
+            vec![expand(TOPIC, 3, Some(&[&[0], &[0]]))],
+        ),
+        ("no lists", vec![expand(TOPIC, 3, Some(&[]))]),
+        ("an unknown broker", vec![expand(TOPIC, 3, Some(&[&[7]]))]),
+        ("an empty list", vec![expand(TOPIC, 3, Some(&[&[]]))]),
+        ("a broker twice", vec![expand(TOPIC, 3, Some(&[&[0, 0]]))]),
         (
             "a topic twice",
             vec![
-                grown(TOPIC, 3, None),
-                grown(TOPIC, 4, None),
-                grown(MISSING, 4, None),
+                expand(TOPIC, 3, None),
+                expand(TOPIC, 4, None),
+                expand(MISSING_TOPIC, 4, None),
             ],
         ),
-        ("a good one", vec![grown(TOPIC, 3, None)]),
+        ("a good one", vec![expand(TOPIC, 3, None)]),
         ("nothing", Vec::new()),
     ];
-    for (what, topics) in cases {
+    for (case, topics) in cases {
         let request = CreatePartitionsRequest {
             topics,
             timeout_ms: 10_000,
             validate_only: true,
         };
-        recorder.record_with(what, 3, &request, |response| {
+        recorder.record_with(case, 3, &request, |response| {
             response.results.sort_by_key(|result| format!("{result:?}"));
         })?;
     }
@@ -282,57 +288,61 @@ fn create_partitions(recorder: &mut Recorder) -> Result<(), Failure> {
 }
 
 fn metadata(recorder: &mut Recorder) -> Result<(), Failure> {
-    let of = |name: Option<&str>, topic_id| MetadataRequestTopic {
+    let entry = |name: Option<&str>, topic_id| MetadataRequestTopic {
         name: name.map(text),
         topic_id,
     };
     let zero = protocol::Uuid::ZERO;
     let cases = [
-        (12, "an unknown name", vec![of(Some(MISSING), zero)]),
-        (12, "a name that is none", vec![of(Some("a b"), zero)]),
-        (12, "an empty name", vec![of(Some(""), zero)]),
-        (12, "an unknown id", vec![of(None, MISSING_ID)]),
+        (
+            12,
+            "an unknown name",
+            vec![entry(Some(MISSING_TOPIC), zero)],
+        ),
+        (12, "a name that is none", vec![entry(Some("a b"), zero)]),
+        (12, "an empty name", vec![entry(Some(""), zero)]),
+        (12, "an unknown id", vec![entry(None, MISSING_ID)]),
         (
             12,
             "an unknown name with an id",
-            vec![of(Some(MISSING), MISSING_ID)],
+            vec![entry(Some(MISSING_TOPIC), MISSING_ID)],
         ),
         (
             12,
             "a name with an unknown id",
-            vec![of(Some(TOPIC), MISSING_ID)],
+            vec![entry(Some(TOPIC), MISSING_ID)],
         ),
         (
             12,
             "an id with an unknown name",
-            vec![of(Some(MISSING), recorder.topic_id)],
+            vec![entry(Some(MISSING_TOPIC), recorder.topic_id)],
         ),
-        (12, "an id", vec![of(None, recorder.topic_id)]),
-        (12, "neither name nor id", vec![of(None, zero)]),
+        (12, "an id", vec![entry(None, recorder.topic_id)]),
+        (12, "neither name nor id", vec![entry(None, zero)]),
         (
             12,
             "a name twice",
-            vec![of(Some(TOPIC), zero), of(Some(TOPIC), zero)],
+            vec![entry(Some(TOPIC), zero), entry(Some(TOPIC), zero)],
         ),
         (12, "nothing", Vec::new()),
         (
             10,
             "an id before its time",
-            vec![of(Some(TOPIC), MISSING_ID)],
+            vec![entry(Some(TOPIC), MISSING_ID)],
         ),
-        (4, "an unknown name", vec![of(Some(MISSING), zero)]),
-        (4, "a topic", vec![of(Some(TOPIC), zero)]),
-        (9, "a topic", vec![of(Some(TOPIC), zero)]),
-        (13, "a topic", vec![of(Some(TOPIC), zero)]),
+        (4, "an unknown name", vec![entry(Some(MISSING_TOPIC), zero)]),
+        (4, "a topic", vec![entry(Some(TOPIC), zero)]),
+        (9, "a topic", vec![entry(Some(TOPIC), zero)]),
+        (13, "a topic", vec![entry(Some(TOPIC), zero)]),
         (1, "nothing", Vec::new()),
     ];
-    for (version, what, topics) in cases {
+    for (version, case, topics) in cases {
         let request = MetadataRequest {
             topics: Some(topics),
             allow_auto_topic_creation: version < 4,
             ..MetadataRequest::default()
         };
-        recorder.record_with(what, version, &request, |response| {
+        recorder.record_with(case, version, &request, |response| {
             response.topics.sort_by_key(|topic| format!("{topic:?}"));
             for topic in &mut response.topics {
                 topic
@@ -345,13 +355,13 @@ fn metadata(recorder: &mut Recorder) -> Result<(), Failure> {
 }
 
 fn authorized_operations(recorder: &mut Recorder) -> Result<(), Failure> {
-    let of = |name: &str| MetadataRequestTopic {
+    let entry = |name: &str| MetadataRequestTopic {
         name: Some(text(name)),
         ..MetadataRequestTopic::default()
     };
     for version in [8, 12] {
         let operations = MetadataRequest {
-            topics: Some(vec![of(TOPIC), of(MISSING)]),
+            topics: Some(vec![entry(TOPIC), entry(MISSING_TOPIC)]),
             allow_auto_topic_creation: false,
             include_cluster_authorized_operations: version <= 10,
             include_topic_authorized_operations: true,
@@ -375,7 +385,7 @@ fn describe(recorder: &mut Recorder) -> Result<(), Failure> {
         })
     };
     let cases = [
-        ("an unknown topic", vec![MISSING], 10, None),
+        ("an unknown topic", vec![MISSING_TOPIC], 10, None),
         ("a name that is none", vec!["a b"], 10, None),
         ("an empty name", vec![""], 10, None),
         ("a limit of none", vec![TOPIC], 0, None),
@@ -390,16 +400,21 @@ fn describe(recorder: &mut Recorder) -> Result<(), Failure> {
             10,
             cursor(TOPIC, -1),
         ),
-        ("from an unknown topic", vec![TOPIC], 10, cursor(MISSING, 0)),
+        (
+            "from an unknown topic",
+            vec![TOPIC],
+            10,
+            cursor(MISSING_TOPIC, 0),
+        ),
         ("from an earlier topic", vec![TOPIC], 10, cursor("a", 0)),
         (
             "from an unknown topic that is asked for",
-            vec![MISSING],
+            vec![MISSING_TOPIC],
             10,
-            cursor(MISSING, 0),
+            cursor(MISSING_TOPIC, 0),
         ),
     ];
-    for (what, names, response_partition_limit, cursor) in cases {
+    for (case, names, response_partition_limit, cursor) in cases {
         let topics = names
             .into_iter()
             .map(|name| TopicRequest { name: text(name) });
@@ -408,11 +423,7 @@ fn describe(recorder: &mut Recorder) -> Result<(), Failure> {
             response_partition_limit,
             cursor,
         };
-        recorder.record(what, 0, &request)?;
+        recorder.record(case, 0, &request)?;
     }
     Ok(())
 }
-// RENAME all what case
-// RENAME all of entry
-// RENAME all named entry
-// RENAME all grown expand

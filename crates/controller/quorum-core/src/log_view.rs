@@ -34,8 +34,7 @@ pub trait LogView {
 
 /// How a fetch position relates to the leader's log.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-// RENAME Validity PositionValidity
-pub(crate) enum Validity {
+pub(crate) enum PositionValidity {
     Valid,
     Diverging(LogPosition),
     Snapshot(LogPosition),
@@ -43,32 +42,30 @@ pub(crate) enum Validity {
 
 /// Checks whether a replica's log that ends at `position` is a prefix of `log`. If not, returns the
 /// point of divergence or the snapshot to fetch.
-// RENAME validate validate_position
-pub(crate) fn validate(log: &dyn LogView, position: LogPosition) -> Validity {
+pub(crate) fn validate_position(log: &dyn LogView, position: LogPosition) -> PositionValidity {
     if position.offset == Offset::ZERO && log.start() == Offset::ZERO {
-        return Validity::Valid;
+        return PositionValidity::Valid;
     }
     let snapshot = log.latest_snapshot();
     if snapshot == Some(position) {
-        return Validity::Valid;
+        return PositionValidity::Valid;
     }
     let or_snapshot = |otherwise| match snapshot {
-        Some(snapshot) if snapshot.offset >= log.start() => Validity::Snapshot(snapshot),
+        Some(snapshot) if snapshot.offset >= log.start() => PositionValidity::Snapshot(snapshot),
         _ => otherwise,
     };
-    let nothing = LogPosition {
+    let log_start = LogPosition {
         epoch: LeaderEpoch(0),
         offset: log.start(),
     };
     if position.offset < log.start() {
-        return or_snapshot(Validity::Diverging(nothing));
+        return or_snapshot(PositionValidity::Diverging(log_start));
     }
     match log.epoch_end(position.epoch) {
         Some(end) if end.epoch == position.epoch && end.offset >= position.offset => {
-            Validity::Valid
+            PositionValidity::Valid
         }
-        Some(end) if end.offset >= log.start() => Validity::Diverging(end),
-        _ => or_snapshot(Validity::Diverging(nothing)),
+        Some(end) if end.offset >= log.start() => PositionValidity::Diverging(end),
+        _ => or_snapshot(PositionValidity::Diverging(log_start)),
     }
 }
-// RENAME all nothing log_start

@@ -19,8 +19,10 @@ const LAG: &str = "replica.lag.time.max.ms";
 const HEARTBEATS_PER_SESSION: u32 = 6;
 
 /// Returns the heartbeat interval and the session timeout.
-// RENAME heartbeats heartbeat_timing
-pub(crate) fn heartbeats(read: &SettingsReader<'_, '_>, roles: Roles) -> (Duration, Duration) {
+pub(crate) fn heartbeat_timing(
+    read: &SettingsReader<'_, '_>,
+    roles: Roles,
+) -> (Duration, Duration) {
     let (interval, session) = (read.duration(HEARTBEAT), read.duration(SESSION));
     let is_set = |key| read.static_text(key).is_some();
     match (is_set(HEARTBEAT), is_set(SESSION)) {
@@ -105,11 +107,11 @@ mod tests {
         ];
         for (text, interval, session) in cases {
             let config = config(text);
-            let found = (
+            let actual = (
                 config.heartbeat_interval.as_millis(),
                 config.session_timeout.as_millis(),
             );
-            assert_eq!(found, (interval, session), "{text}");
+            assert_eq!(actual, (interval, session), "{text}");
         }
         let lag = |text: &str| config(text).replica.lag_time_max.as_millis();
         assert_eq!(lag("replica.fetch.wait.max.ms=1000"), 10_000);
@@ -122,12 +124,11 @@ mod tests {
         let none = |_: &str| None;
         let all = describe_broker([].into_iter(), &none, &none, &config);
         let value = |name: &str| {
-            let found = all.iter().find(|setting| setting.name == name);
-            found.and_then(|setting| setting.value.clone())
+            let actual = all.iter().find(|setting| setting.name == name);
+            actual.and_then(|setting| setting.value.clone())
         };
         assert_eq!(value(SESSION).as_deref(), Some("9000"));
         assert_eq!(value(HEARTBEAT).as_deref(), Some("2000"));
         assert_eq!(value("broker.id").as_deref(), Some("1"));
     }
 }
-// RENAME all found actual

@@ -18,14 +18,14 @@ fn is_safe_to_show(key: &str) -> bool {
 
 impl fmt::Debug for RawSettings {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let shown = self
+        let output = self
             .0
             .iter()
             .map(|(key, value)| match is_safe_to_show(key) {
                 true => (key, value.as_str()),
                 false => (key, "[hidden]"),
             });
-        f.debug_map().entries(shown).finish()
+        f.debug_map().entries(output).finish()
     }
 }
 
@@ -54,9 +54,8 @@ mod tests {
         let hidden = keys.map(|key| (key.to_owned(), "hunter2".to_owned()));
         let mut values = RawSettings(BTreeMap::from(hidden));
         values.insert("log.dirs".to_owned(), "/data".to_owned());
-        let shown = format!("{values:?}");
-        assert!(!shown.contains("hunter2"), "{shown}");
-        assert!(shown.contains("/data"), "{shown}");
+        let output = format!("{values:?}");
+        assert!(!output.contains("hunter2"), "{output}");
+        assert!(output.contains("/data"), "{output}");
     }
 }
-// RENAME all shown output

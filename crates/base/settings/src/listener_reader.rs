@@ -23,23 +23,22 @@ impl<'r, 'l, 'a> ListenerReader<'r, 'l, 'a> {
 
     /// Returns all entries of the properties file.
     pub(crate) fn static_values(&self) -> &BTreeMap<String, String> {
-        self.read.set
+        self.read.static_settings
     }
 
     /// Returns the listener's value, or else the value for all listeners.
     pub(crate) fn text(&self, key: &str) -> Option<&str> {
-        self.prefixed_value(key).or_else(|| self.current(key))
+        self.prefixed_value(key).or_else(|| self.exact_value(key))
     }
 
     /// Returns the value with this listener's prefix, without a fallback.
     pub(crate) fn prefixed_value(&self, key: &str) -> Option<&str> {
-        self.current(&format!("{}{key}", self.prefix))
+        self.exact_value(&format!("{}{key}", self.prefix))
     }
 
     /// Returns the dynamic value of exactly this key, or else its static value. Empty values count
     /// as unset.
-    // RENAME current exact_value
-    pub(crate) fn current(&self, key: &str) -> Option<&str> {
+    pub(crate) fn exact_value(&self, key: &str) -> Option<&str> {
         let dynamic = (self.read.dynamic)(key).map(str::trim);
         dynamic
             .filter(|text| !text.is_empty())
@@ -48,11 +47,11 @@ impl<'r, 'l, 'a> ListenerReader<'r, 'l, 'a> {
 
     /// Like [`Self::text`], but keeps empty values.
     pub(crate) fn raw(&self, key: &str) -> Option<&str> {
-        let of = |key: &str| {
+        let lookup = |key: &str| {
             let dynamic = (self.read.dynamic)(key);
-            dynamic.or_else(|| self.read.set.get(key).map(String::as_str))
+            dynamic.or_else(|| self.read.static_settings.get(key).map(String::as_str))
         };
-        of(&format!("{}{key}", self.prefix)).or_else(|| of(key))
+        lookup(&format!("{}{key}", self.prefix)).or_else(|| lookup(key))
     }
 
     pub(crate) fn secret(&self, key: &str) -> Option<Secret> {
@@ -67,4 +66,3 @@ impl<'r, 'l, 'a> ListenerReader<'r, 'l, 'a> {
         }
     }
 }
-// RENAME all of lookup

@@ -28,10 +28,9 @@ pub(crate) fn quorum_config(read: &SettingsReader<'_, '_>, voters: Vec<Voter>) -
     }
 }
 
-// RENAME network read_network_config
-pub(crate) fn network(read: &SettingsReader<'_, '_>) -> NetworkConfig {
+pub(crate) fn read_network_config(read: &SettingsReader<'_, '_>) -> NetworkConfig {
     let request_bytes_max: u32 = read.number("socket.request.max.bytes");
-    let by_default = (u64::from(request_bytes_max) * 4)
+    let default_queued_bytes = (u64::from(request_bytes_max) * 4)
         .min(256 << 20)
         .max(u64::from(request_bytes_max));
     NetworkConfig {
@@ -42,7 +41,7 @@ pub(crate) fn network(read: &SettingsReader<'_, '_>) -> NetworkConfig {
         queued_request_bytes_max: read
             .limit("queued.max.request.bytes")
             .filter(|&bytes: &u64| bytes > 0)
-            .unwrap_or(by_default),
+            .unwrap_or(default_queued_bytes),
         idle_max: read.positive_duration("connections.max.idle.ms"),
         unauthenticated_request_bytes_max: read.number("sasl.server.max.receive.size"),
         failed_authentication_delay: read.duration("connection.failed.authentication.delay.ms"),
@@ -80,15 +79,14 @@ impl BrokerConfig {
         let rates = self.listeners.iter().filter_map(|listener| {
             let name = listener.name.to_lowercase();
             let key = format!("listener.name.{name}.{CONNECTION_RATE}");
-            let own = dynamic(&key).or_else(|| self.static_value(&key))?;
-            Some((listener.name.clone(), own.trim().parse().ok()?))
+            let rate = dynamic(&key).or_else(|| self.static_value(&key))?;
+            Some((listener.name.clone(), rate.trim().parse().ok()?))
         });
         rates.collect()
     }
 }
 
-// RENAME log read_log_config
-pub(crate) fn log(read: &SettingsReader<'_, '_>) -> LogConfig {
+pub(crate) fn read_log_config(read: &SettingsReader<'_, '_>) -> LogConfig {
     let scheduler: i64 = read.number("log.flush.scheduler.interval.ms");
     LogConfig {
         retention_check_interval: read.duration("log.retention.check.interval.ms"),
@@ -106,8 +104,7 @@ pub(crate) fn log(read: &SettingsReader<'_, '_>) -> LogConfig {
     }
 }
 
-// RENAME replica read_replica_config
-pub(crate) fn replica(read: &SettingsReader<'_, '_>) -> ReplicaConfig {
+pub(crate) fn read_replica_config(read: &SettingsReader<'_, '_>) -> ReplicaConfig {
     let check_seconds: u64 = read.number("leader.imbalance.check.interval.seconds");
     ReplicaConfig {
         partitions: read.number("num.partitions"),
@@ -117,8 +114,8 @@ pub(crate) fn replica(read: &SettingsReader<'_, '_>) -> ReplicaConfig {
         auto_leader_rebalance: read.boolean("auto.leader.rebalance.enable"),
         leader_imbalance_check_interval: Duration::from_secs(check_seconds),
         unclean_election_interval: read.duration("unclean.leader.election.interval.ms"),
-        lag_time_max: crate::follow::lag_time_max(read),
-        commit_delay_max: crate::follow::commit_delay_max(read),
+        lag_time_max: crate::derived_defaults::lag_time_max(read),
+        commit_delay_max: crate::derived_defaults::commit_delay_max(read),
         fetch_bytes_max: read.number("replica.fetch.max.bytes"),
         fetch_bytes_min: read.number("replica.fetch.min.bytes"),
         fetch_wait_max: read.duration("replica.fetch.wait.max.ms"),
@@ -134,8 +131,7 @@ pub(crate) fn replica(read: &SettingsReader<'_, '_>) -> ReplicaConfig {
     }
 }
 
-// RENAME group read_group_config
-pub(crate) fn group(read: &SettingsReader<'_, '_>) -> GroupConfig {
+pub(crate) fn read_group_config(read: &SettingsReader<'_, '_>) -> GroupConfig {
     GroupConfig {
         initial_rebalance_delay: read.duration("group.initial.rebalance.delay.ms"),
         session_timeout_min: read.duration("group.min.session.timeout.ms"),
@@ -144,8 +140,7 @@ pub(crate) fn group(read: &SettingsReader<'_, '_>) -> GroupConfig {
     }
 }
 
-// RENAME offsets read_offsets_config
-pub(crate) fn offsets(read: &SettingsReader<'_, '_>) -> OffsetsConfig {
+pub(crate) fn read_offsets_config(read: &SettingsReader<'_, '_>) -> OffsetsConfig {
     let retention_minutes: i64 = read.number("offsets.retention.minutes");
     OffsetsConfig {
         metadata_bytes_max: read.number("offset.metadata.max.bytes"),
@@ -185,11 +180,8 @@ mod tests {
         );
         assert_eq!(limits(Some("a:1")), [("a".to_owned(), 1)]);
         let setting = broker_setting(key).expect("a setting");
-        for wrong in ["nonsense", "a:b", "a:-1", ":5", "a:1,b"] {
-            assert!(setting.validate(wrong).is_err(), "{wrong}");
+        for invalid in ["nonsense", "a:b", "a:-1", ":5", "a:1,b"] {
+            assert!(setting.validate(invalid).is_err(), "{invalid}");
         }
     }
 }
-// RENAME all by_default default_queued_bytes
-// RENAME all own rate
-// RENAME all wrong invalid
