@@ -124,7 +124,7 @@ impl Fixture {
                 (cluster, 1)
             }
         };
-        let recorded = cluster.observe_nodes();
+        let observations = cluster.observe_nodes();
         Self {
             cluster,
             observations,

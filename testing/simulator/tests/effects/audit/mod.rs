@@ -39,7 +39,7 @@ fn settings(nodes: usize, properties: String) -> ClusterSettings {
 }
 
 fn start_fixture(mut cluster: Cluster) -> Fixture {
-    let recorded = cluster.observe_nodes();
+    let observations = cluster.observe_nodes();
     let mut fixture = Fixture {
         cluster,
         observations,
