@@ -7,8 +7,8 @@ use crate::report::{CheckStatus, Outcome, Tally};
 use crate::suites::third_party::unsupported_feature;
 use crate::today;
 
-/// Text in the names of checks that apply only to Kafka's log directory. The equivalent checks for
-/// Highwater have different names.
+/// Substring that identifies the checks that run only on Kafka's log directory. The equivalent
+/// checks for Highwater have different names.
 const KAFKA_ONLY_MARKER: &str = "Highwater opens";
 
 /// The results of one suite for both products. A field is `None` if the suite did not run against
@@ -45,9 +45,9 @@ impl Suite {
         self.ours.as_ref().map_or(&[], |results| &results.outcomes)
     }
 
-    /// Returns the checks that Highwater fails or skips, except those that Kafka does not pass
-    /// either or that need an unsupported feature. Also returns checks that Kafka passed but that
-    /// were not run against Highwater.
+    /// Returns the checks that Highwater failed or skipped, and those that passed on Kafka but did
+    /// not run on Highwater. A failure or skip is ignored if Kafka also failed or skipped the
+    /// check, or if the check needs an unsupported feature.
     pub(super) fn regressions(&self) -> Vec<String> {
         let passes = |ending: &CheckStatus| matches!(ending, CheckStatus::Passed);
         let mut worse = Vec::new();

@@ -52,8 +52,8 @@ pub(super) fn run(options: &Options) -> Result<(), String> {
     }
 }
 
-/// Returns a layout's share of the time. The single broker gets only a quarter because it is faster
-/// than a three-broker cluster.
+/// Returns the share of `time` for one topology. A single broker gets only a quarter, because it
+/// runs sequences faster than a three-broker cluster.
 fn time_for_topology(time: Duration, topology: Topology, topologies: usize) -> Duration {
     match (topologies, topology) {
         (1, _) => time,

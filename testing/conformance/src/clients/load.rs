@@ -22,7 +22,7 @@ const FINAL_READ: &str = "last";
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Producer {
     FranzGo,
-    /// Uses `acks=1` but records `acks=all`, to test the history checker.
+    /// Produces with `acks=1` but claims `acks=all` in its history, to test the history checker.
     FranzGoWithWeakAcks,
     Java,
     Librdkafka,
@@ -32,7 +32,7 @@ pub(crate) enum Producer {
 pub(crate) struct Workload {
     pub(crate) producers: [Producer; 3],
     pub(crate) partitions: usize,
-    /// The total of all producers; 0 means unthrottled.
+    /// Combined rate of all producers; 0 means unthrottled.
     pub(crate) records_per_second: u64,
     pub(crate) record_bytes: u64,
 }

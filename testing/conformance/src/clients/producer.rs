@@ -58,7 +58,8 @@ impl ProducerLog {
         log
     }
 
-    /// Returns the longest gap between two acknowledgements that ends at or after `from_us`.
+    /// Returns the longest gap between consecutive acknowledgements, ignoring gaps that end before
+    /// `from_us`.
     pub(crate) fn longest_gap(&self, from_us: u64) -> Result<Duration, Failure> {
         let mut times: Vec<u64> = self.acks.iter().map(|ack| ack.acked_us).collect();
         times.sort_unstable();
@@ -176,7 +177,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn gaps_losses_duplicates_and_reordering_are_detected() {
+    fn producer_log_checks_detect_delivery_problems() {
         let log = ProducerLog::parse(
             "A 0 0 10 20\nA 1 1 20 30\nE producer: x y\nA 2 2 30 1030\nR 0\nDONE 4 3 1\n",
         );

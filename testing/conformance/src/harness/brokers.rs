@@ -169,8 +169,8 @@ impl Broker {
             &dir.join("data").display().to_string(),
         );
         if matches!(kind, BrokerKind::Kafka(_)) {
-            // Kafka takes its voters either from its storage format tool or from this older
-            // setting.
+            // Kafka needs static voters here, because its storage format tool did not write a voter
+            // set.
             let (key, older) = (
                 "controller.quorum.bootstrap.servers=",
                 "controller.quorum.voters=0@",

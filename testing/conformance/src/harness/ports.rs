@@ -12,7 +12,8 @@ use crate::Failure;
 /// Default port range. `HIGHWATER_PORTS=FIRST-LAST` overrides it.
 const PORTS: Range<u32> = 10_000..32_768;
 const PORTS_VARIABLE: &str = "HIGHWATER_PORTS";
-/// Distance between the first ports of processes with consecutive PIDs.
+/// Multiplied by the PID to choose the first port, so that concurrent test processes start at
+/// different ports.
 const PID_STRIDE: u32 = 61;
 
 /// Returns a loopback address with a free port. Successive calls cycle through the range.
@@ -63,7 +64,7 @@ mod tests {
     }
 
     #[test]
-    fn port_range_is_inclusive_and_validated() {
+    fn port_range_includes_its_upper_bound() {
         assert_eq!(parse_range("20000-20999"), Ok(20_000..21_000));
         assert!(
             parse_range("20000").is_err()

@@ -23,7 +23,8 @@ use crate::tools::{self, Strace};
 const TOPIC: &str = "counted";
 /// Matches the Java client's default batch size.
 const VALUE_BYTES: usize = 16_000;
-/// Only the cheapest round counts, because the others include heartbeats and checkpoints.
+/// Number of measurement rounds. The lowest result is used, because heartbeats and checkpoints
+/// inflate some rounds.
 const ROUNDS: usize = 10;
 const BATCHES: u64 = 20;
 
@@ -187,7 +188,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn trace_counts_resumed_call_once_and_ignores_sendfile_bytes() {
+    fn trace_parser_counts_completed_calls_and_copied_bytes() {
         let trace = "7 recvfrom(9,  <unfinished ...>\n\
                      8 sendfile(9, 4, [0] => [50], 50) = 50\n\
                      7 <... recvfrom resumed>\"\"..., 99) = 30\n\

@@ -127,7 +127,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn rates_may_deviate_ten_percent_and_other_clients_are_not_throttled() {
+    fn measurements_outside_quota_tolerance_are_reported() {
         let measured = |numbers: &[(&str, u64)]| -> Measurements {
             let numbers = numbers.iter();
             numbers

@@ -106,7 +106,7 @@ pub fn run(
     }
 }
 
-/// Returns the name of the check that a suite finishes and prints its totals.
+/// Returns the name of the check that verifies that a suite ran to completion.
 fn completion_check_name(suite: &str) -> String {
     format!("{suite}: comes to its end")
 }
@@ -194,7 +194,7 @@ mod tests {
     }
 
     #[test]
-    fn multi_broker_exception_does_not_apply_to_single_broker() {
+    fn multi_broker_exclusion_does_not_apply_to_single_broker() {
         let test =
             "kafka-python: test/integration/test_admin_integration.py::test_alter_replica_log_dirs";
         assert_eq!(unsupported_feature(test, 1), None);

@@ -5,7 +5,8 @@ use std::path::{Path, PathBuf};
 use super::{Missing, announce_download, require, tool_dir};
 use crate::harness::process::{Output, Run};
 
-/// Libraries that kcat may lack on a minimal machine, and the packages that provide them.
+/// Libraries that kcat needs and that a minimal machine may lack, with the packages that provide
+/// them.
 const LIBRARIES: [(&str, &[&str]); 7] = [
     ("libsasl2", &["libsasl2-2"]),
     ("liblz4", &["liblz4-1"]),

@@ -32,8 +32,8 @@ pub fn debian() -> Result<PathBuf, Missing> {
     Ok(root)
 }
 
-/// Returns the host's release name, so that the guest has the library versions that binaries are
-/// linked against.
+/// Returns the host's Debian release name. The guest uses the same release, so that it has the
+/// library versions that the binaries were linked against.
 fn host_release_name() -> String {
     let text = std::fs::read_to_string("/etc/os-release").unwrap_or_default();
     let name = text

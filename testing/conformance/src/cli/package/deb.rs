@@ -121,7 +121,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn newest_glibc_version_is_required() {
+    fn newest_glibc_version_is_found_in_binary() {
         let binary = b"x\0GLIBC_2.9\0GLIBC_2.34\0GLIBC_2.2.5\0GLIBC_PRIVATE\0";
         assert_eq!(newest_glibc_version(binary).as_deref(), Some("2.34"));
         assert_eq!(newest_glibc_version(b"static"), None);

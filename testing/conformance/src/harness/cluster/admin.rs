@@ -34,7 +34,8 @@ use crate::Failure;
 use crate::clients::wire::Connection;
 use crate::harness::brokers::BrokerKind;
 
-/// Timeout for one response, after which the next broker is tried. This skips paused brokers.
+/// Timeout for one response. When it expires, for example because the broker is paused, the client
+/// tries the next broker.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(5);
 /// The `timeout_ms` of requests to the controller.
 const CONTROLLER_TIMEOUT_MS: i32 = 15_000;

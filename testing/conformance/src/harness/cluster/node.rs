@@ -328,8 +328,8 @@ impl Node {
         }
     }
 
-    /// Makes a killed node treat its next start as following a power loss, in which unflushed data
-    /// may have been lost. Does nothing for Kafka, which assumes this after every kill.
+    /// Makes a killed node assume at its next start that the machine lost power, and with it any
+    /// unflushed data. Does nothing for Kafka, which assumes this after every kill.
     pub fn simulate_power_loss(&self) -> Result<(), Failure> {
         if !self.kind.is_highwater() {
             return Ok(());

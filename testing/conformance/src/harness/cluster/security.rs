@@ -121,7 +121,7 @@ pub(crate) fn jaas_settings(listener: &str, node_user: &str, plain_users: &[&str
          required {login};\n"
     );
     if !plain_users.is_empty() {
-        // A node needs its own PLAIN login only if it is one of the users.
+        // Include the node's own credentials only if it is one of the PLAIN users.
         let login = plain_users.contains(&node_user).then_some(login);
         let users = plain_users
             .iter()

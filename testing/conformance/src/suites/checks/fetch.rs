@@ -36,9 +36,8 @@ pub(super) fn suite(broker: &mut Broker) -> Vec<Outcome> {
     run_checks("wire fetch", &Ok(()), &CHECKS, broker)
 }
 
-/// Fetches from three partitions with three 1,000-byte batches each, with responses limited to
-/// `max_bytes` (but at least one batch). The other partitions must not starve until the first is
-/// drained.
+/// Checks that no partition starves when responses are limited to `max_bytes` (but contain at least
+/// one batch). Fetches from three partitions with three 1,000-byte batches each.
 fn check_partition_rotation(broker: &Broker, topic: &str, max_bytes: i32) -> Result<(), Failure> {
     let mut connection = Connection::open(&broker.bootstrap())?;
     create_topic(&mut connection, topic)?;

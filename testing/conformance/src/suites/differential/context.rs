@@ -14,9 +14,9 @@ pub(crate) const TOPICS: u8 = 3;
 pub(crate) const TRANSACTIONAL_IDS: u8 = 2;
 /// Number of a topic that never exists.
 pub(crate) const MISSING_TOPIC: u8 = 7;
-/// Number of a topic with an invalid name.
+/// Topic number that maps to an invalid name.
 pub(crate) const INVALID_TOPIC: u8 = 8;
-/// Number of a topic with an empty name.
+/// Topic number that maps to an empty name.
 pub(crate) const NAMELESS_TOPIC: u8 = 9;
 /// Name of a topic that all runs share. One of its configs is updated as a barrier: a broker that
 /// reports the new value has applied all earlier metadata changes.

@@ -1,5 +1,5 @@
-//! Intended differences from Kafka, which `testing/conformance/golden/differential.txt` lists below
-//! their reasons.
+//! Intended differences from Kafka. `testing/conformance/golden/differential.txt` lists them,
+//! grouped by reason.
 //!
 //! Each line has the form `REQUEST, FIELD: KAFKA | HIGHWATER`. A pattern must match the whole
 //! value, and `*` matches any text.
@@ -104,13 +104,13 @@ mod tests {
     }
 
     #[test]
-    fn malformed_rule_or_rule_without_reason_is_rejected() {
+    fn invalid_rule_is_rejected() {
         assert!(IntendedDifferences::parse("Produce, error_code: -1 | 87\n").is_err());
         assert!(IntendedDifferences::parse("# why\nProduce\n").is_err());
     }
 
     #[test]
-    fn checked_in_file_parses() {
+    fn intended_differences_file_is_valid() {
         IntendedDifferences::read().expect("the file of the workspace");
     }
 }

@@ -42,8 +42,8 @@ impl Clients {
     /// Joins the member, rejoins the others if a rebalance starts, and sends SyncGroup for all.
     pub(super) fn join(&mut self, join: &Join) -> Result<Vec<Exchange>, Failure> {
         let member_ref = join.member;
-        // A returning static member keeps its previous session timeout, so it would not expire in
-        // time.
+        // Skip the expiry if the member has joined before: a static member keeps its previous
+        // session timeout, so it would not expire in time.
         let rejoin = Join {
             session_timeout_ms: SESSION_TIMEOUT_MS,
             expires: false,
@@ -103,7 +103,7 @@ impl Clients {
         Ok(exchanges)
     }
 
-    /// Sends the request with which an existing member takes part in the rebalance for `join`.
+    /// Sends JoinGroup for an existing member during the rebalance that `join` triggered.
     fn send_rejoin(&mut self, member: MemberRef, join: &Join) -> Result<PendingJoin, Failure> {
         let rejoin = Join {
             member,
@@ -134,8 +134,8 @@ impl Clients {
                 self.read_join_response(join, &mut pending.connection, pending.member, exchanges);
             match result {
                 Some(result) if result.error_code == 0 => joined.push(pending),
-                // Otherwise the group would wait for this member, which has an ID but has not
-                // joined.
+                // Remove a member whose join failed. It already has an ID, so the group would wait
+                // for it to join.
                 _ => self.leave(pending.member.group, &pending.id)?,
             }
         }

@@ -209,7 +209,7 @@ fn check_covered(supported: &[i16]) -> Result<(), Failure> {
     }
 }
 
-/// Runs the sequence of one seed, and shrinks it once for each new kind of difference.
+/// Runs the sequence generated from one seed, and shrinks it for each new kind of difference.
 fn run_sequence(
     pair: &mut ClusterPair,
     (seed, topology): (u64, Topology),

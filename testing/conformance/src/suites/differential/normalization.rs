@@ -163,8 +163,8 @@ fn normalize_leaf(name: &str, text: String, context: &RunContext) -> String {
         // If clients cannot connect to the controller, brokers report an arbitrary broker instead.
         "controller_id" if context.ports.len() > 1 && text != "-1" => "<broker>".to_owned(),
         "session_id" if text != "0" => "<session>".to_owned(),
-        // Generated future timestamps are whole minutes ahead. Any other was assigned by the
-        // broker.
+        // The generator's future timestamps are whole minutes ahead of `now`, so any other future
+        // timestamp was assigned by the broker.
         "timestamp" | "last_timestamp"
             if number().is_some_and(|ms| ms > context.now && (ms - context.now) % 60_000 != 0) =>
         {
@@ -244,7 +244,7 @@ fn is_unrelated_to_run(item: &Value, context: &RunContext) -> bool {
     if context.ports.len() > 1 && fields.iter().any(is_internal_topic) {
         return true;
     }
-    // An election for all partitions may list a topic with no results.
+    // The response to an election of all partitions may contain topics without results.
     let is_empty_result = |(name, value): &(String, Value)| {
         name == "partition_result" && *value == Value::List(Vec::new())
     };

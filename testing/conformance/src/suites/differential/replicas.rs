@@ -15,8 +15,8 @@ use crate::harness::cluster::until;
 const TIMEOUT: Duration = Duration::from_secs(180);
 /// Maximum number of partitions per topic.
 const PARTITIONS: i32 = 4;
-/// `OFFSET_OUT_OF_RANGE` from a lagging follower, and `OFFSET_NOT_AVAILABLE` from a new leader that
-/// does not know the high watermark yet.
+/// Errors to retry: `OFFSET_OUT_OF_RANGE` from a lagging follower, and `OFFSET_NOT_AVAILABLE` from
+/// a new leader that does not know the high watermark yet.
 const RETRIABLE_ERRORS: [i16; 2] = [1, 78];
 /// Request versions that identify topics by name and allow fetching from followers.
 const LIST_OFFSETS_VERSION: i16 = 5;

@@ -1,7 +1,7 @@
 //! Shrinks a failing sequence to a short subsequence that still fails.
 
-/// Removes ever smaller chunks of steps as long as the remainder still fails. Calls `fails` at most
-/// `tries_max` times.
+/// Removes progressively smaller chunks of steps as long as the remainder still fails. Calls
+/// `fails` at most `tries_max` times.
 pub(crate) fn shrink(
     steps: &[usize],
     tries_max: usize,
@@ -41,7 +41,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_required_steps_remain() {
+    fn shrinking_keeps_only_steps_needed_to_fail() {
         let steps: Vec<usize> = (0..40).collect();
         let needs = |wanted: &'static [usize]| {
             move |steps: &[usize]| wanted.iter().all(|step| steps.contains(step))
@@ -52,7 +52,7 @@ mod tests {
     }
 
     #[test]
-    fn step_is_removed_after_its_dependents() {
+    fn shrinking_retries_steps_that_became_removable() {
         // Step 2 can be removed only after step 5.
         let fails =
             |steps: &[usize]| steps.contains(&7) && (steps.contains(&2) || !steps.contains(&5));

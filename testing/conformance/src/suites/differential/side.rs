@@ -138,9 +138,8 @@ impl ClusterUnderTest {
         Ok(results)
     }
 
-    /// Waits until every broker has applied all metadata changes. It takes two marker updates,
-    /// because only the second is certain to be published after everything that came with or before
-    /// the first.
+    /// Waits until every broker has applied all earlier metadata changes. Updates the marker topic
+    /// twice, because a broker may publish the first update before other changes in the same batch.
     fn wait_for_metadata(&mut self) -> Result<(), Failure> {
         // Completing a reassignment changes metadata too, so wait for that first.
         if self.brokers.len() > 1 {
@@ -213,7 +212,7 @@ impl ClusterUnderTest {
             self.wait_for_metadata()?;
         }
         if specs.any(RequestSpec::alters_broker_configs) {
-            // A request that removes the cluster-level `min.insync.replicas` is rejected entirely.
+            // Set the cluster-level `min.insync.replicas` to 1, because it cannot be removed.
             let minimum = vec![("min.insync.replicas", Some("1"))];
             for resource in [
                 (ConfigResource::Broker(0), Vec::new()),

@@ -153,8 +153,8 @@ fn check_loss(broker: &mut Broker, loss: &MissingFilesCase, killed: bool) -> Res
     Ok(())
 }
 
-/// Checks that a standalone broker detects the corruption while running and replaces the log with a
-/// snapshot, because no other voter could help at the next start.
+/// Checks that a running standalone broker detects a corrupt metadata log and replaces it with a
+/// snapshot. After a restart it would have no other voter to recover the log from.
 fn repairs_corruption(kind: &BrokerKind) -> Result<(), Failure> {
     let mut broker = start_with_records(kind, &["highwater.scrub.interval.ms=1000"])?;
     let directory = broker.data().join(METADATA_DIR);

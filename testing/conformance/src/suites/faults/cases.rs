@@ -191,15 +191,15 @@ const PARTIAL_FAILURES: &[Plan] = &[
     ]).on(SmallDisks),
 ];
 
-/// The two numbers in each row are the limits for the median and the worst write gap, in
-/// milliseconds:
+/// The failover benchmarks. The two numbers in each row limit the median and the maximum write gap,
+/// in milliseconds:
 ///
 /// - 3,300 is the broker session timeout plus 300.
 /// - 4,800 adds the quorum's fetch and election timeouts.
 /// - 6,800 is the ZooKeeper session timeout, one tick, and 300.
 ///
-/// Slow faults are repeated less often. So are runs with Kafka or with untuned clients, to which
-/// the limits do not apply.
+/// Slow faults have fewer repetitions. Runs with Kafka or with untuned clients also have fewer, and
+/// the limits do not apply to them.
 #[rustfmt::skip]
 const FAILOVER: &[Failover] = &[
     Failover::new(plan("kill-leader", Other, &[now(Leader, Kill)]), 300, 1000)
@@ -355,7 +355,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn case_ids_are_unique_and_selected_cases_exist() {
+    fn case_lists_have_no_duplicate_or_unknown_ids() {
         let cases = all();
         let ids: BTreeSet<String> = cases.iter().map(Case::id).collect();
         assert_eq!(ids.len(), cases.len());

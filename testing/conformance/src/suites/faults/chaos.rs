@@ -42,7 +42,7 @@ const MAX_REPORTED_ANOMALIES: usize = 3;
 /// A deliberate defect that the checks must detect.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Defect {
-    /// franz-go writes with `acks=1` but records `acks=all` in its history.
+    /// franz-go produces with `acks=1` but claims `acks=all` in its history.
     WeakAcks,
     CorruptReplica,
 }
@@ -64,7 +64,7 @@ pub(super) fn other_cases() -> [Case; 3] {
             "detects-lost-writes",
             "franz-go secretly uses `acks=1` during `cut-leader-off`; the checks must fail",
             |context| {
-                // The last anomaly appears if another record took the offset of a lost one.
+                // `InconsistentOffsets` appears if another record reuses a lost record's offset.
                 let expected = ["LostWrite", "Unseen", "InconsistentOffsets"];
                 expect_detection(context, &PARTITIONED_LEADER, Defect::WeakAcks, &expected)
             },
@@ -170,7 +170,7 @@ fn start(context: &Context<'_>, plan: &Plan) -> Result<Fixture, Failure> {
 
 /// Returns `--rate`, or half of the records per second that a healthy cluster accepts.
 fn offered_rate(context: &Context<'_>, for_plan: &Plan) -> Result<u64, Failure> {
-    /// Page caches and disks accept more at first than they can sustain.
+    /// Initial period that is not measured, because caches inflate the throughput at first.
     const WARM_UP_SECONDS: u64 = 30;
     const MEASURED_SECONDS: u64 = 15;
     /// Maximum rates by product and by whether every record is flushed.
@@ -221,9 +221,10 @@ fn inject_and_repair(
     })
 }
 
-/// Checks that a leader with a bad disk gives up leadership, and survives if its metadata is safe.
+/// Checks that a leader with a faulty disk gives up leadership, and keeps running if its metadata
+/// log is unaffected.
 fn check_reaction_to_disk_fault(fixture: &mut Fixture, plan: &Plan) -> Result<(), Failure> {
-    // Other plans skip the lookup, which takes 5 s for each broker that is unreachable.
+    // Look up the leader only for disk faults: the lookup takes 5 s per unreachable broker.
     let is_affected = plan
         .steps
         .first()

@@ -99,7 +99,8 @@ fn run(context: &Context<'_>) -> Result<String, Failure> {
     summary_or_failure(summary, &problems)
 }
 
-/// Fails early if the run would fill the disk, which takes replicas out of the ISR for good.
+/// Fails early if the run would fill the disk, which would permanently remove replicas from the
+/// ISR.
 fn check_disk_space(bytes_per_replica: u64, dir: &Path) -> Result<(), Failure> {
     let replicated = bytes_per_replica.saturating_mul(REPLICAS.len() as u64);
     // The margin covers the rate measurement, indexes, and the space that brokers keep free.

@@ -42,7 +42,7 @@ impl Context<'_> {
     pub(super) fn prepare_cluster(&self, layout: Layout) -> Result<Cluster, Failure> {
         let layout = layout.stored_in(self.store).secured(self.security());
         Cluster::prepare(self.kind, &layout).map_err(|error| {
-            // Only the first step of creating a network needs privileges.
+            // Skip the case if creating a network namespace failed, since that needs privileges.
             if error.starts_with("no network namespace") {
                 format!("{SKIPPED}{error}")
             } else {
@@ -84,7 +84,8 @@ pub(super) fn durable_topic(name: &str, assignment: &[&[i32]]) -> NewTopic {
     NewTopic::with_assignment(name, assignment).with("min.insync.replicas", "2")
 }
 
-/// Returns all broker IDs, with the active controller at the index of `controller`.
+/// Returns the broker IDs indexed by [`Role`], such that the active controller has the role
+/// `controller`.
 pub(super) fn assign_roles(cluster: &Cluster, controller: Role) -> Result<Vec<i32>, Failure> {
     let active = cluster.active_controller()?;
     let mut brokers = cluster.brokers();
@@ -468,8 +469,8 @@ fn mount_small_disk(data: &Path) -> Result<(), Failure> {
     copy.output()?.success().map(drop)
 }
 
-/// Uses up all free space. The broker keeps writing, so the last 128 MiB are appended until the
-/// disk is full instead of being allocated in one call.
+/// Fills the file system. The broker is still writing, so the free space is not known exactly: the
+/// last 128 MiB are appended until a write fails.
 fn fill_disk(data: &Path) -> Result<(), Failure> {
     let ballast = data.join(BALLAST);
     let allocated = free_bytes(data)?.saturating_sub(128 << 20).max(1);

@@ -109,7 +109,8 @@ impl Case {
         format!("{}/{}", self.group.name, self.name)
     }
 
-    /// Returns whether `name` is `all` or consists of whole segments of the case's ID.
+    /// Returns whether `name` selects this case. It must be `all`, or match one or more whole
+    /// `/`-separated segments of the case ID.
     fn matches(&self, name: &str) -> bool {
         name == "all" || format!("/{}/", self.id()).contains(&format!("/{name}/"))
     }
@@ -273,7 +274,7 @@ fn run_case(
             options,
             sabotaged: false,
         };
-        // A sabotaged run tests the check rather than the broker, so one product is enough.
+        // A sabotaged run only verifies the check itself, so running it on one product is enough.
         let is_primary = kind.is_highwater() || options.only_kafka;
         case.run(context, is_primary && !options.no_sabotage)
     };
@@ -333,7 +334,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn case_fails_if_check_does_not_detect_sabotage() {
+    fn case_fails_if_its_injected_defect_goes_undetected() {
         let context = Context {
             kind: &BrokerKind::Highwater("unused".into()),
             store: Store::Quorum,

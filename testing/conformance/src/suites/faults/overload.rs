@@ -183,7 +183,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn elections_are_counted_once_and_missing_metric_fails() {
+    fn elections_are_counted_once_across_nodes() {
         let page = format!("{CONTROLLER_EPOCH} 2\n{LEADER_ELECTIONS} 3\n{ISR_SHRINKS} 4\n");
         let expected = FailureCounts {
             controller_elections: 2,

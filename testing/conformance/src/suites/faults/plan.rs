@@ -21,7 +21,7 @@ pub(super) enum Fault {
     KillAndRestart,
     /// SIGTERM.
     Stop,
-    /// SIGTERM, a start, and a wait until all replicas are in sync.
+    /// Stops the node with SIGTERM, restarts it, and waits until all replicas are in sync.
     Restart,
     /// [`Fault::Restart`] of every node, in the order of their IDs.
     RollingRestart,
@@ -81,9 +81,9 @@ pub(super) enum Setup {
     TwoDisks,
     /// Each node has its own 2 GB file system.
     SmallDisks,
-    /// 1 MiB segments, which are flushed when they roll, and scrubbing every second.
+    /// Segments are 1 MiB and are flushed when they roll. The scrubber runs every second.
     SmallSegments,
-    /// Each node has its own wall clock; 1 MiB segments and one hour of retention.
+    /// Each node has its own wall clock. Segments are 1 MiB and are retained for one hour.
     FakeClocks,
     /// Controllers and ZooKeeper are addressed by host name.
     HostNames,

@@ -11,11 +11,11 @@ use crate::clients::load::is_acknowledged;
 use crate::clients::stream::Sample;
 
 pub(super) const NANOS_PER_SECOND: u64 = 1_000_000_000;
-/// Seconds after a fault starts or ends in which throughput may drop.
+/// Number of seconds for which throughput may drop after a fault starts or ends.
 const GRACE_SECONDS: u64 = 5;
-/// Seconds after a producer's first acknowledgement in which its buffers fill.
+/// Number of seconds that a producer's buffers take to fill after its first acknowledgement.
 pub(super) const WARM_UP_SECONDS: usize = 2;
-/// The share of the offered load that must be acknowledged in all other seconds.
+/// Minimum percentage of the offered load that must be acknowledged in each measured second.
 const MIN_PERCENT: u64 = 95;
 
 /// Returns the seconds in which throughput may drop for a fault that lasts from second `from` to

@@ -449,7 +449,7 @@ mod tests {
     }
 
     #[test]
-    fn outage_must_end_within_ten_seconds_without_loss() {
+    fn outage_is_acceptable_only_if_short_and_lossless() {
         let outage = |gap_ms, resumed_during_fault, lost_records| Outage {
             gap: Duration::from_millis(gap_ms),
             resumed_during_fault,

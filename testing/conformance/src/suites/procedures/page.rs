@@ -80,7 +80,7 @@ mod tests {
                         Third\n\n```yaml\na: 1\n```\n";
 
     #[test]
-    fn steps_follow_section_references_and_match_the_store() {
+    fn steps_include_referenced_sections_for_selected_store() {
         let shell = || Step::Shell("true".to_owned());
         assert_eq!(
             parse_steps(PAGE, "Second", Store::Quorum),

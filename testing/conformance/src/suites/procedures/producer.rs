@@ -14,7 +14,7 @@ use crate::harness::process::BackgroundProcess;
 use crate::tools::Java;
 
 const RECORD_INTERVAL: Duration = Duration::from_millis(5);
-/// The defaults of the Java client, which the console producer would otherwise lower.
+/// Restores the Java client's defaults, which the console producer overrides with lower values.
 const CLIENT_DEFAULTS: [&str; 4] = [
     "--message-send-max-retries",
     "2147483647",

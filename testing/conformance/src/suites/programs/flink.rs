@@ -12,8 +12,8 @@ use crate::{Failure, root};
 
 const FLINK_VERSION: &str = "2.2.1";
 const CONNECTOR: [&str; 3] = ["org.apache.flink", "flink-connector-kafka", "5.0.0-2.2"];
-/// The `--add-opens` flags from Flink's own scripts, and a longer startup timeout for busy
-/// machines, which Flink's corresponding setting does not control.
+/// The `--add-opens` flags from Flink's own scripts, and a longer Pekko startup timeout for busy
+/// machines. Flink's own startup timeout setting does not change Pekko's.
 const JVM_OPTIONS: &str = "-Dpekko.remote.classic.startup-timeout=60s \
      --add-opens=java.base/java.lang=ALL-UNNAMED --add-opens=java.base/java.net=ALL-UNNAMED \
      --add-opens=java.base/java.io=ALL-UNNAMED --add-opens=java.base/java.nio=ALL-UNNAMED \

@@ -291,7 +291,7 @@ fn run(kind: &BrokerKind, clients: &Clients, tool: &Prometheus) -> Result<String
     server.until_number(&count, written)?;
     let counted_at = SystemTime::now().duration_since(UNIX_EPOCH);
     let counted_at = counted_at.map_err(|error| error.to_string())?.as_secs_f64();
-    // A sample is stamped with the start of its scrape, but may arrive much later.
+    // Wait for fresh samples: a sample has its scrape's start time, but may arrive much later.
     let unread = format!("count({counted}) - count(timestamp({counted}) > {counted_at})");
     server.until_number(&unread, 0)?;
 

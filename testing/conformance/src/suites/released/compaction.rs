@@ -18,8 +18,8 @@ const KEYS: usize = 60;
 const ROUNDS: usize = 3;
 const TIMEOUT: Duration = Duration::from_secs(60);
 
-/// The transactional ID and the overwritten key of each transaction that commits. No later round
-/// updates these keys.
+/// The transactional ID of each transaction that eventually commits, and the key that it
+/// overwrites. No later round updates these keys.
 const COMMITTED: (&str, &str) = ("compacted-committed", "key 0");
 const OPEN: (&str, &str) = ("compacted-open", "key 1");
 

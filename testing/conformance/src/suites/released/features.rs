@@ -1,4 +1,4 @@
-//! The data that is recorded from the second release on: compaction, transactions and security.
+//! Recorded data for compaction, transactions and security. The first release has none of it.
 
 use std::fmt::Write as _;
 

@@ -14,8 +14,8 @@ use crate::harness::process::Run;
 
 type Source = fn(&BrokerKind) -> Result<BTreeSet<String>, Failure>;
 
-/// Each list's file name, the function that records its entries, and the function that finds the
-/// current entries, which may be a superset.
+/// For each interface list: its file name, the function that records it, and the function that
+/// returns the current entries. The current entries may be a superset of the recorded ones.
 const LISTS: [(&str, Source, Source); 4] = [
     ("commands.txt", commands, commands),
     ("settings.txt", settings, mentioned_settings),

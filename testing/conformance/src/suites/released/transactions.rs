@@ -31,8 +31,8 @@ pub(super) const SETTINGS: [&str; 3] = [
 const COMMITTED: &str = "committed";
 const ABORTED: &str = "aborted";
 const OPEN: &str = "open";
-/// The timeout is short, so that the open transaction is already overdue when it is recorded, as it
-/// will be in every later check.
+/// A short timeout, so that the open transaction is already past it when the data is recorded.
+/// Every later check then sees the transaction in the same state.
 const TRANSACTION_TIMEOUT_MS: i32 = 1_000;
 const TIMEOUT: Duration = Duration::from_secs(60);
 const READ_COMMITTED: i8 = 1;

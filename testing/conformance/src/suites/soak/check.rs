@@ -8,7 +8,7 @@ use super::history::{History, Outcome, Write};
 use super::reader::{Log, Record};
 use super::topics::{INTERNAL, RETENTION_MS};
 
-/// A committed offset as one node returned it while it was the group's coordinator.
+/// A committed offset, as returned by one node while it was the group's coordinator.
 #[derive(Debug)]
 pub(super) struct CommittedOffset {
     pub(super) node: i32,
@@ -90,14 +90,14 @@ fn check_visible_record(history: &mut History, log: &Log, record: &Record) -> Re
                 "the record at offset {offset} also has offset {other}"
             ));
         }
-        // With retention, a record without an acknowledged offset may have been appended twice.
+        // Remember the offset, unless retention may have let a retry append the record twice.
         None if !log.partition.topic.has_retention => write.offset = Some(offset),
         _ => {}
     }
     Ok(())
 }
 
-/// Describes each committed record that is absent although no cleanup policy allows that.
+/// Describes each committed record that is missing and that no cleanup policy could have removed.
 fn find_lost_records(history: &History, log: &Log) -> Vec<String> {
     let topic = log.partition.topic;
     let writes = || {

@@ -1,8 +1,8 @@
 //! The soak test: three real nodes run all features at once while they are killed and paused.
 //!
-//! Background tasks run at their shortest intervals, so that they overlap on real threads, which
-//! the simulator cannot show. At the end every partition is read from each replica as its leader,
-//! and compared with the history of the clients and with the other replicas.
+//! Background tasks run at their shortest intervals so that they overlap on real threads, which the
+//! simulator cannot test. At the end, each replica is made the leader in turn. Its records are
+//! compared with the clients' history and with those of the other replicas.
 
 mod administration;
 mod audit;

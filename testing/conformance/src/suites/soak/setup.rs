@@ -64,7 +64,7 @@ const ACLS: [(&str, i8, i8, i8, &str); 7] = [
     ("node", CLUSTER_ACTION, CLUSTER, LITERAL, "kafka-cluster"),
     (PRODUCER, WRITE, TOPIC, PREFIXED, "soak-"),
     (PRODUCER, WRITE, TRANSACTIONAL_ID, PREFIXED, "soak-"),
-    // Committing offsets in a transaction requires these two.
+    // The next two ACLs are required to commit offsets in a transaction.
     (PRODUCER, READ, GROUP, PREFIXED, "soak-"),
     (PRODUCER, READ, TOPIC, LITERAL, LEDGER.name),
     (CONSUMER, READ, TOPIC, PREFIXED, "soak-"),

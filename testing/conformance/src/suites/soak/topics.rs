@@ -8,7 +8,8 @@ use crate::harness::cluster::NewTopic;
 
 /// `retention.ms` of the topics that delete by age.
 pub(super) const RETENTION_MS: i64 = 15_000;
-/// `delete.retention.ms` of the compacted topics. Some faults keep a replica away for longer.
+/// `delete.retention.ms` of the compacted topics. Some faults keep a replica offline for longer
+/// than this.
 const TOMBSTONE_RETENTION_MS: i64 = 2_000;
 
 /// A topic with three replicas per partition.

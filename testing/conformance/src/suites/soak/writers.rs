@@ -149,8 +149,8 @@ fn run_transactions(
                 ending == Ok(Ending::Abort) && producer.end(TransactionResult::Abort).is_ok()
             }
         };
-        // With version 1 a delayed EndTxn would end the next transaction (KAFKA-17754). A new epoch
-        // prevents that.
+        // With transaction version 1, a delayed EndTxn could end the next transaction
+        // (KAFKA-17754). Bumping the epoch prevents that.
         if mode == Mode::TransactionsV1 && producer.client.lost_responses != lost_before {
             is_initialized = false;
         }

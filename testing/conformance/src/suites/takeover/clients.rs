@@ -16,7 +16,7 @@ const BROKER: i32 = 0;
 const MODULE: &str = "org.apache.kafka.common.security.scram.ScramLoginModule required";
 const ACL_TOOL: &str = "kafka.admin.AclCommand";
 const CONFIG_TOOL: &str = "kafka.admin.ConfigCommand";
-/// The harness and the broker itself use the unauthenticated listener.
+/// Broker settings. The test harness and inter-broker traffic use the unauthenticated listener.
 const SETTINGS: [&str; 5] = [
     "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CLIENTS:SASL_PLAINTEXT",
     "inter.broker.listener.name=PLAINTEXT",

@@ -52,8 +52,8 @@ fn unpack(commit: &str, source: &Path) -> Result<(), Failure> {
     std::fs::remove_file(archive).map_err(|error| error.to_string())
 }
 
-/// Builds the commit in a separate target directory. In the workspace's target directory, Cargo
-/// would mistake the current crates for those of the commit.
+/// Builds the commit in a separate target directory. In a shared one, Cargo would wrongly reuse the
+/// artifacts of the current sources.
 fn build(commit: &str, source: &Path) -> Result<(), Failure> {
     let built = Command::new(env!("CARGO"))
         .current_dir(source)

@@ -46,7 +46,7 @@ fn run_round(cluster: &mut Cluster, kind: &BrokerKind, round: i64) -> Result<(),
     restart_all(cluster, kind, TOPIC)?;
     let start = round * OFFSETS_PER_ROUND;
     wait_until_stable(cluster, start)?;
-    // The producer is idempotent, so a write that meets a leader change can be retried.
+    // The producer is idempotent, so a write can safely be retried after a leader change.
     for producer in [&mut aborted, &mut committed] {
         until(TIMEOUT, "the transaction continues", || {
             producer.write(TOPIC, "after").map(Some)

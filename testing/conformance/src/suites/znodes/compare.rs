@@ -22,7 +22,7 @@ pub struct IntendedDifference {
     pub path: &'static str,
     /// JSON field, or empty for the whole znode.
     pub field: &'static str,
-    /// Returns whether Kafka's value and Highwater's may differ in this way. A missing value is
+    /// Returns whether a given pair of Kafka and Highwater values is allowed. A missing value is
     /// null.
     pub allows: fn(&Value, &Value) -> bool,
     pub reason: &'static str,
@@ -93,7 +93,7 @@ fn to_json(znode: Option<&ZnodeInfo>) -> Value {
     match (content, znode.is_ephemeral) {
         (content, false) => content,
         (Value::Object(mut fields), true) => {
-            // This name cannot collide with one of Kafka's fields.
+            // Mark ephemeral znodes with a field name that Kafka does not use.
             fields.insert("(ends with a session)".to_owned(), Value::Bool(true));
             Value::Object(fields)
         }
@@ -181,7 +181,7 @@ mod tests {
     }
 
     #[test]
-    fn real_differences_are_reported_and_volatile_values_ignored() {
+    fn tree_comparison_ignores_only_volatile_values() {
         let kafka = tree(&[
             ("/controller", r#"{"brokerid":0,"timestamp":"1"}"#),
             ("/cluster/id", r#"{"id":"hQgOW922Qku8vVDq8NDs5w"}"#),

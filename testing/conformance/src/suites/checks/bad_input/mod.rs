@@ -104,7 +104,8 @@ fn compare(broker: &Broker) -> Result<Vec<Outcome>, Failure> {
     Ok(responses.iter().map(outcome).collect())
 }
 
-/// Returns whether the responses differ only in error messages that Kafka leaves null or empty.
+/// Returns whether the responses are equal, apart from error messages that are null or empty in
+/// Kafka's response.
 fn only_adds_error_messages(actual: &str, expected: &str) -> bool {
     const FIELD: &str = "error_message: ";
     const MASKED_MESSAGE: &str = "Some(\"said\")";

@@ -416,8 +416,8 @@ pub(super) fn static_members(fixture: &mut Fixture) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Rebalances as a second member joins and leaves. Finally, the remaining member never sends
-/// SyncGroup.
+/// Triggers rebalances by adding and removing a second member. In the last rebalance, the remaining
+/// member does not send SyncGroup.
 pub(super) fn rebalance(fixture: &mut Fixture) -> Result<(), Failure> {
     let (group, topic) = ("rebalance", Some(fixture.topic_id));
     let mut other = Connection::open(&fixture.bootstrap)?;

@@ -42,8 +42,8 @@ pub(super) fn join(random: &mut Random) -> Join {
         sync_version: random.version(0, 5),
         protocols: random.choose_mostly(&PROTOCOLS, &[&["sticky"]]).to_vec(),
         session_timeout_ms: match expires {
-            // The minimum that a coordinator accepts. On a loaded machine, joining uses up part of
-            // it.
+            // The shortest session timeout that a coordinator accepts. On a loaded machine, part of
+            // it elapses during the join.
             true => 6000,
             false => random.choose_mostly(&[600_000], &[10, 1 << 30]),
         },

@@ -124,7 +124,7 @@ fn transaction_step(random: &mut Random, version: i16, spec: TransactionRequest)
     }
 }
 
-/// Picks a random broker, or broker 0 if a request alters its configs.
+/// Picks a random broker, or broker 0 if any request alters that broker's configs.
 fn random_broker(random: &mut Random, specs: &[RequestSpec]) -> usize {
     match specs.iter().any(RequestSpec::is_for_one_broker) {
         true => 0,
@@ -422,7 +422,7 @@ mod tests {
     use crate::suites::differential::requests::{encode_frame, request};
 
     #[test]
-    fn seed_determines_sequence() {
+    fn same_seed_generates_same_sequence() {
         assert_eq!(sequence(7, Topology::One), sequence(7, Topology::One));
         assert_ne!(sequence(7, Topology::One), sequence(8, Topology::One));
     }

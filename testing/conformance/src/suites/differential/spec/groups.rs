@@ -27,7 +27,7 @@ pub(crate) enum GroupRequest {
     Heartbeat(MemberRef, i32),
     Leave(Vec<MemberRef>),
     Commit {
-        /// A member that never joined commits without a member ID.
+        /// The committing member. If it has never joined, the request has no member ID.
         member: MemberRef,
         /// Delta added to the member's generation.
         generation_delta: i32,

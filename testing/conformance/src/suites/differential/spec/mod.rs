@@ -316,7 +316,7 @@ impl RequestSpec {
         }
     }
 
-    /// Returns whether the broker responds, which it does except for `acks=0`.
+    /// Returns whether the broker sends a response. It always does, except for `acks=0`.
     #[must_use]
     pub(crate) fn expects_response(&self) -> bool {
         !matches!(self, Self::Produce { acks: 0, .. })
@@ -398,8 +398,8 @@ impl Step {
 }
 
 impl Corruption {
-    /// Returns the version of the response to a corrupted request that was encoded as `version`, or
-    /// `None` if that version cannot be decoded.
+    /// Returns the response version to expect after this corruption is applied to a request of the
+    /// given `version`, or `None` if the response cannot be decoded.
     pub(crate) fn response_version(self, key: ApiKey, version: i16) -> Option<i16> {
         let Self::Version(sent_version) = self else {
             return Some(version);

@@ -75,8 +75,8 @@ fn number_after(mut line: &str, markers: &[&str]) -> Option<i32> {
         .ok()
 }
 
-/// Checks that no epoch was skipped without an election. In a quorum, every epoch needs a
-/// candidate; on ZooKeeper, the controller that increments the epoch has already won.
+/// Checks that the controller epoch increased only through elections. In a quorum, every epoch must
+/// have a candidate. On ZooKeeper, only the winner of an election increments the epoch.
 fn check_epochs(
     context: &Context<'_>,
     cluster: &mut Cluster,
@@ -157,7 +157,7 @@ fn controller_paused(context: &Context<'_>) -> Result<String, Failure> {
             .receive::<EnvelopeRequest>(0)
             .map(|response| response.error_code),
     };
-    // Closing the connection does not confirm the write either.
+    // Both an error code and a closed connection count as a rejection.
     ensure(error_code != Ok(0), "the old controller confirmed a write")?;
     until(TIMEOUT, "the old controller catches up", || {
         let mut voters = cluster.admin().quorum()?.voters.into_iter();
@@ -204,7 +204,7 @@ fn send_create_topic(connection: &mut Connection, store: Store, name: &str) -> R
 }
 
 fn no_majority(context: &Context<'_>) -> Result<String, Failure> {
-    // The observation period is longer than the sessions.
+    // Observe the cluster for longer than the session timeout.
     let (layout, seconds) = match context.store {
         Store::Quorum => (Layout::separate(3, 3), 6),
         Store::Zookeeper => (

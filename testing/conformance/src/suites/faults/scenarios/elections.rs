@@ -51,7 +51,7 @@ fn cluster_with_stale_replica(
     cluster.node(2)?.kill();
     wait_for_isr(&cluster, &[0, 1])?;
     context.produce(&cluster.bootstrap(), SECOND)?;
-    // Both products trust a replica to be complete after a clean shutdown.
+    // After a clean shutdown, both products assume that a replica has lost no records.
     cluster.node(1)?.stop()?;
     cluster.node(0)?.stop()?;
     cluster.node(2)?.start()?;
@@ -88,7 +88,8 @@ fn stale_replica_waits(context: &Context<'_>) -> Result<String, Failure> {
     ))
 }
 
-/// Brokers 2, 1 and 0 die in this order with complete logs, and the end of broker 0's log is torn.
+/// Kills brokers 2, 1 and 0 in this order, each with all records, then simulates a torn write at
+/// the end of broker 0's log.
 fn power_loss(context: &Context<'_>) -> Result<String, Failure> {
     let mut cluster = context.start(three_brokers())?;
     create_topic(&cluster)?;

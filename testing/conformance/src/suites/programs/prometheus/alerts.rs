@@ -15,7 +15,7 @@ const RULE_TESTS: &str = include_str!("../../../../alerts.yml");
 /// The topic with a single replica, on the node that fails.
 const SINGLE_REPLICA_TOPIC: &str = "single";
 const FAILING_NODE: i32 = 2;
-/// This alert depends on what else is written to the machine's disk.
+/// An alert that the test ignores, because it depends on other writes to the machine's disk.
 const IGNORED_ALERT: &str = "DiskFullSoon";
 
 /// Returns the number of rules.
@@ -75,7 +75,8 @@ fn cause_faults(cluster: &mut Cluster, server: &Server<'_>) -> Result<(), Failur
     until_firing(server, &["NodeDown", "NoActiveController"])
 }
 
-/// Creates a topic that needs all three brokers, and one with three segments on a single broker.
+/// Creates one topic with `min.insync.replicas=3`, and one single-replica topic with three
+/// segments.
 fn create_topics(cluster: &Cluster) -> Result<(), Failure> {
     let BrokerKind::Highwater(program) = cluster.kind() else {
         return Err("the alert rules are for Highwater".to_owned());
@@ -136,7 +137,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_rule_has_a_test_and_uses_existing_metrics() {
+    fn every_alert_rule_has_a_promtool_test() {
         let rules = manual_yaml_block("groups:").expect("the rules");
         for name in alert_names(&rules) {
             assert!(RULE_TESTS.contains(&format!(": {name},")), "{name}");

@@ -242,8 +242,8 @@ impl Fixture {
         };
         let cluster = self.cluster.as_mut().ok_or("there is no cluster")?;
         let running = cluster.running_brokers();
-        // Signal all nodes at once, because Kafka's last controllers would wait a long time for the
-        // others.
+        // Stop all nodes at once, or the last Kafka controllers would wait a long time for the ones
+        // that have already stopped.
         for process in running.iter().filter_map(|id| cluster.process_id(*id)) {
             send_signal(process, "TERM")?;
         }

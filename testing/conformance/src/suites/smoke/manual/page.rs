@@ -311,7 +311,7 @@ mod tests {
     }
 
     #[test]
-    fn unrunnable_blocks_and_bad_directives_are_mistakes() {
+    fn invalid_examples_are_reported_as_mistakes() {
         let count = |page: &str| {
             let is_mistake = |step: &&Step| matches!(step.action, Action::Mistake(_));
             parse_steps(page).iter().filter(is_mistake).count()

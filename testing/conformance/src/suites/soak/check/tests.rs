@@ -73,7 +73,7 @@ fn compaction_may_remove_only_overwritten_and_deleted_records() {
 }
 
 #[test]
-fn aborted_record_is_invisible_and_deletes_nothing() {
+fn aborted_tombstone_does_not_delete_committed_record() {
     let history = history(
         TABLE,
         &[Committed, Aborted],
@@ -115,7 +115,7 @@ fn retention_may_remove_only_expired_records() {
 }
 
 #[test]
-fn only_last_acknowledged_or_uncertain_offset_is_valid() {
+fn committed_offset_must_come_from_last_or_in_doubt_commit() {
     let mut history = history(
         LEDGER,
         &[Committed, Committed, Unknown, Aborted, Unknown],

@@ -85,7 +85,7 @@ fn describe_cases(recorder: &mut Recorder) -> Result<(), Failure> {
                 include_documentation: false,
             };
             recorder.record_with(case, version, &request, |response| {
-                // If all configs are returned, comparing one of them is enough.
+                // Compare only `retention.ms` and the explicitly requested configs.
                 for resource in &mut response.results {
                     resource.configs.retain(|config| {
                         &*config.name == "retention.ms"
