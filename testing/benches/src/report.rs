@@ -162,10 +162,9 @@ fn evaluate_goals(
     let plain = |name, values: &[f64], at_most, unit| Goal {
         name,
         measured: median(values),
-        formatted: if values.len() > 1 {
-            format!("{}{unit}", format_summary(values, 1))
-        } else {
-            format!("{:.1}{unit}", median(values).unwrap_or(0.0))
+        formatted: match values.len() {
+            0 | 1 => format!("{:.1}{unit}", median(values).unwrap_or(0.0)),
+            _ => format!("{}{unit}", format_summary(values, 1)),
         },
         at_most,
         unit,

@@ -14,6 +14,7 @@ use authorizer::{AuthorizerConfig, authorizer};
 
 use crate::cleaner::{CleanerConfig, read_cleaner_config};
 use crate::delegation_tokens::{DelegationTokensConfig, delegation_tokens};
+use crate::derived_defaults::heartbeat_timing;
 use crate::error::{ConfigError, Warning};
 use crate::listeners::{Listener, split_address};
 use crate::node_listeners::{NodeListeners, node_listeners};
@@ -419,8 +420,7 @@ impl BrokerConfig {
         let (listeners, voters) = (listeners?, voters?);
         require_controller_listener(&voters, &listeners, errors);
         let log_dirs = log_dirs(&read, errors);
-        let (heartbeat_interval, session_timeout) =
-            crate::derived_defaults::heartbeat_timing(&read, roles);
+        let (heartbeat_interval, session_timeout) = heartbeat_timing(&read, roles);
         let metadata_log_dir = read.text("metadata.log.dir").map(PathBuf::from);
         let metadata_log_dir = metadata_log_dir.or_else(|| log_dirs.first().cloned())?;
         let config = Self {

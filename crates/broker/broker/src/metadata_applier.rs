@@ -37,11 +37,8 @@ impl MetadataListener for Broker {
 /// further effect.
 fn apply(broker: &Broker, cx: &mut Context<'_>, image: Image, delta: &Delta) {
     assert!(cx.owns_background, "metadata updates are background work");
-    broker
-        .discovery
-        .leader_queries
-        .fenced
-        .record(cx.now.instant, delta);
+    let fenced = &broker.discovery.leader_queries.fenced;
+    fenced.record(cx.now.instant, delta);
     // Update the listeners first. Publishing the image releases the response to the config change,
     // and the change must be in effect by then.
     if broker.metadata_log.is_caught_up() {
@@ -61,10 +58,8 @@ fn apply(broker: &Broker, cx: &mut Context<'_>, image: Image, delta: &Delta) {
     }
     broker.replicas.losses.note_elections(delta);
     let full_delta;
-    let catch_up =
-        broker
-            .metadata_log
-            .update_catch_up(broker.lifecycle.incarnation(), &image, delta);
+    let (metadata_log, incarnation) = (&broker.metadata_log, broker.lifecycle.incarnation());
+    let catch_up = metadata_log.update_catch_up(incarnation, &image, delta);
     let just_caught_up = matches!(catch_up, CatchUp::JustCompleted(_));
     let delta = match catch_up {
         CatchUp::InProgress => return,

@@ -103,10 +103,7 @@ impl Transactions {
         if request.timeout_ms <= 0 || request.timeout_ms > self.settings.timeout_ms_max {
             return step.respond_now(ticket, Err(TransactionError::InvalidTimeout));
         }
-        let state = self
-            .by_id
-            .get(&request.id)
-            .map(|transaction| transaction.state);
+        let state = self.by_id.get(&request.id).map(|it| it.state);
         if state.is_some_and(State::is_ending) {
             let id = request.id.clone();
             let waiting = ParkedRequest::Init(request);
@@ -366,10 +363,7 @@ impl Transactions {
     ) {
         let now = step.now.wall;
         let ending = ids.filter_map(|id| {
-            let transaction = self
-                .by_id
-                .get(id)
-                .filter(|transaction| transaction.state.is_ending())?;
+            let transaction = self.by_id.get(id).filter(|it| it.state.is_ending())?;
             Some(self.build_record(id, Some(transaction.completed(now))))
         });
         step.append(ending.collect());
@@ -383,10 +377,7 @@ impl Transactions {
     ) {
         let mut without_partitions = Vec::new();
         for id in ids {
-            let transaction = self
-                .by_id
-                .get(id)
-                .filter(|transaction| transaction.state.is_ending());
+            let transaction = self.by_id.get(id).filter(|it| it.state.is_ending());
             if let Some(transaction) = transaction
                 && !self.completions.begin(id, transaction)
             {
@@ -432,10 +423,7 @@ impl Transactions {
         let now = step.now.wall;
         let ongoing = self.ongoing.iter();
         let overdue = ongoing.filter_map(|id| {
-            let transaction = self
-                .by_id
-                .get(id)
-                .filter(|transaction| transaction.is_overdue(now))?;
+            let transaction = self.by_id.get(id).filter(|it| it.is_overdue(now))?;
             Some((id.clone(), Arc::clone(transaction)))
         });
         let overdue: Vec<_> = overdue.collect();

@@ -144,9 +144,8 @@ impl LogDirectory {
             environment.schedule_removal(deleted, Instant(0));
         }
         expected_ends.forget_deleted(&listed, &environment);
-        let environment = Arc::new(environment);
         Ok(Self {
-            environment,
+            environment: Arc::new(environment),
             directory_id,
             restart,
             pending_registration: registration,

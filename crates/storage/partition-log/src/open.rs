@@ -63,13 +63,8 @@ impl PartitionLog {
         if entries.iter().any(|entry| entry.name == CORRUPT_RANGES) {
             log.load_corrupt_ranges()?;
         }
-        let first = log
-            .segments
-            .first()
-            .map_or(Offset::ZERO, |segment| segment.base);
-        log.log_start = checkpointed
-            .log_start
-            .map_or(first, |start| start.max(first));
+        let first = log.segments.first().map_or(Offset::ZERO, |it| it.base);
+        log.log_start = checkpointed.log_start.map_or(first, |it| it.max(first));
 
         // A log that was closed cleanly earlier in this run needs no recovery either.
         let clean = restart.is_clean() && checkpointed.state == LogState::Unopened

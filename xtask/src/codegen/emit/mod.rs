@@ -195,11 +195,8 @@ impl<'a> Emitter<'a> {
         } else {
             "struct"
         };
-        let _ = writeln!(
-            code,
-            "/// The {noun} `{name}`, versions {}.",
-            definition.versions.text()
-        );
+        let versions = definition.versions.text();
+        let _ = writeln!(code, "/// The {noun} `{name}`, versions {versions}.");
         let default = if derived { ", Default" } else { "" };
         let _ = writeln!(
             code,

@@ -93,18 +93,10 @@ pub(crate) fn metadata_response(
             let topics = topics
                 .iter()
                 .filter(|requested| seen.insert((&requested.name, requested.topic_id)));
-            topics
-                .map(|requested| {
-                    describe_requested_topic(
-                        discovery,
-                        access,
-                        &image,
-                        listener,
-                        requested,
-                        auto_create,
-                    )
-                })
-                .collect()
+            let describe = |topic| {
+                describe_requested_topic(discovery, access, &image, listener, topic, auto_create)
+            };
+            topics.map(describe).collect()
         }
     };
 

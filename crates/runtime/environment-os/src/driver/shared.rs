@@ -134,11 +134,7 @@ impl Mailbox {
     pub(super) fn take(&self, replies: &mut Vec<(u64, Reply)>, waker: &Waker) -> bool {
         let mut state = lock(&self.state);
         replies.append(&mut state.replies);
-        state.waker = if replies.is_empty() {
-            Some(waker.clone())
-        } else {
-            None
-        };
+        state.waker = replies.is_empty().then(|| waker.clone());
         state.closing
     }
 }

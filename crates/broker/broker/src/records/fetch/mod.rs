@@ -349,14 +349,9 @@ impl FetchHandler {
             if partition.data.current_leader.leader_id >= 0 {
                 leaders.insert(partition.data.current_leader.leader_id);
             }
-            if topics
-                .last()
-                .is_none_or(|(topic, _)| *topic != partition.key.topic)
-            {
-                topics.push((
-                    partition.key.topic.clone(),
-                    topic_response(&partition.key.topic),
-                ));
+            let topic = &partition.key.topic;
+            if topics.last().is_none_or(|(last, _)| last != topic) {
+                topics.push((topic.clone(), topic_response(topic)));
             }
             if let Some((_, topic)) = topics.last_mut() {
                 topic.partitions.push(partition.data);

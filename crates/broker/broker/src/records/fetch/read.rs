@@ -117,14 +117,9 @@ impl FetchHandler {
         if watch.is_some() {
             session.watch(&key, hosted.serial);
         }
-        let is_throttled = throttle::is_replication_throttled(
-            &self.replicas,
-            image,
-            topic,
-            &key,
-            fetch,
-            cx.now.instant,
-        );
+        let now = cx.now.instant;
+        let is_throttled =
+            throttle::is_replication_throttled(&self.replicas, image, topic, &key, fetch, now);
         let limit = if is_throttled {
             ReadLimit::NOTHING
         } else {
@@ -136,9 +131,7 @@ impl FetchHandler {
             rack,
             listener: &fetch.listener,
         });
-        let selector = selector
-            .as_ref()
-            .map(|selector| selector as &dyn ReplicaSelector);
+        let selector = selector.as_ref().map(|it| it as &dyn ReplicaSelector);
         let counters = Some(Arc::clone(hosted.counters()));
         let partition_read = match hosted.read(
             cx.now,
@@ -162,13 +155,7 @@ impl FetchHandler {
                 add_leader_hint(&self.shared, topic.id, partition_read)
             }
         };
-        throttle::record_replicated_bytes(
-            &self.replicas,
-            topic,
-            &partition_read,
-            fetch,
-            cx.now.instant,
-        );
+        throttle::record_replicated_bytes(&self.replicas, topic, &partition_read, fetch, now);
         PartitionRead {
             counters,
             is_throttled,

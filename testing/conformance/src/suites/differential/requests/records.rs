@@ -116,23 +116,16 @@ pub(super) fn fetch(
     if version < 7 {
         return RequestKind::Fetch(request);
     }
-    let forget =
-        by_topic(forget, |partition| *partition)
-            .into_iter()
-            .map(|(topic, partition_refs)| {
-                let data = ForgottenTopic::default().with_partitions(
-                    partition_refs
-                        .iter()
-                        .map(|partition| partition.index)
-                        .collect(),
-                );
-                match version < FETCH_TOPIC_ID_VERSION {
-                    true => data.with_topic(TopicName(context.topic(topic))),
-                    false => {
-                        data.with_topic_id(context.topic_id(topic).parse().unwrap_or_default())
-                    }
-                }
-            });
+    let forget = by_topic(forget, |partition| *partition)
+        .into_iter()
+        .map(|(topic, partitions)| {
+            let indexes = partitions.iter().map(|partition| partition.index);
+            let data = ForgottenTopic::default().with_partitions(indexes.collect());
+            match version < FETCH_TOPIC_ID_VERSION {
+                true => data.with_topic(TopicName(context.topic(topic))),
+                false => data.with_topic_id(context.topic_id(topic).parse().unwrap_or_default()),
+            }
+        });
     let (id, epoch) = context.sessions.get(&client).copied().unwrap_or((0, 0));
     let (id, epoch) = match session {
         Session::None => (0, -1),

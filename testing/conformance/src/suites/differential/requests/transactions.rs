@@ -102,10 +102,9 @@ pub(super) fn request(
         TransactionRequest::Write(producer_ref, partition_ref, sequence) => {
             write(*producer_ref, *partition_ref, *sequence, context)
         }
-        TransactionRequest::End {
-            producer: producer_ref,
-            commit,
-        } => end_transaction(*producer_ref, *commit, context),
+        TransactionRequest::End { producer, commit } => {
+            end_transaction(*producer, *commit, context)
+        }
         TransactionRequest::WriteMarkers {
             producer,
             partitions,

@@ -126,61 +126,50 @@ fn incremental_request(resources: Vec<AlterConfigsResource>) -> IncrementalAlter
 }
 
 fn incremental_alter_cases(recorder: &mut Recorder) -> Result<(), Failure> {
+    let single = |name, operation, value| vec![config_op(name, operation, value)];
     let cases = [
-        (
-            "a good one",
-            vec![config_op("retention.ms", 0, Some("1000"))],
-        ),
+        ("a good one", single("retention.ms", 0, Some("1000"))),
         (
             "an unknown setting",
-            vec![config_op("no.such.setting", 0, Some("1"))],
+            single("no.such.setting", 0, Some("1")),
         ),
         (
             "an unknown setting deleted",
-            vec![config_op("no.such.setting", 1, None)],
+            single("no.such.setting", 1, None),
         ),
         (
             "a value that is none",
-            vec![config_op("retention.ms", 0, Some("soon"))],
+            single("retention.ms", 0, Some("soon")),
         ),
-        (
-            "an empty value",
-            vec![config_op("retention.ms", 0, Some(""))],
-        ),
+        ("an empty value", single("retention.ms", 0, Some(""))),
         (
             "a value below the least",
-            vec![config_op("min.insync.replicas", 0, Some("0"))],
+            single("min.insync.replicas", 0, Some("0")),
         ),
-        ("no value", vec![config_op("retention.ms", 0, None)]),
-        (
-            "an unknown operation",
-            vec![config_op("retention.ms", 9, Some("1"))],
-        ),
+        ("no value", single("retention.ms", 0, None)),
+        ("an unknown operation", single("retention.ms", 9, Some("1"))),
         (
             "a negative operation",
-            vec![config_op("retention.ms", -1, Some("1"))],
+            single("retention.ms", -1, Some("1")),
         ),
         (
             "appended to what is no list",
-            vec![config_op("retention.ms", 2, Some("1"))],
+            single("retention.ms", 2, Some("1")),
         ),
         (
             "taken from what is no list",
-            vec![config_op("retention.ms", 3, Some("1"))],
+            single("retention.ms", 3, Some("1")),
         ),
         (
             "appended to a list",
-            vec![config_op("cleanup.policy", 2, Some("compact"))],
+            single("cleanup.policy", 2, Some("compact")),
         ),
         (
             "appended what cannot be",
-            vec![config_op("cleanup.policy", 2, Some("x"))],
+            single("cleanup.policy", 2, Some("x")),
         ),
-        (
-            "appended nothing",
-            vec![config_op("cleanup.policy", 2, None)],
-        ),
-        ("an empty name", vec![config_op("", 0, Some("1"))]),
+        ("appended nothing", single("cleanup.policy", 2, None)),
+        ("an empty name", single("", 0, Some("1"))),
         (
             "a setting twice",
             vec![
@@ -203,52 +192,41 @@ fn incremental_alter_cases(recorder: &mut Recorder) -> Result<(), Failure> {
 fn incremental_resources(recorder: &mut Recorder) -> Result<(), Failure> {
     let good = || vec![config_op("retention.ms", 0, Some("1000"))];
     let broker = || vec![config_op("log.retention.ms", 0, Some("1000"))];
+    let single = |kind, name, configs| vec![resource_change(kind, name, configs)];
     let cases = [
         (
             "an unknown topic",
-            vec![resource_change(TOPIC_RESOURCE, MISSING_TOPIC, good())],
+            single(TOPIC_RESOURCE, MISSING_TOPIC, good()),
         ),
         (
             "a topic that is none",
-            vec![resource_change(TOPIC_RESOURCE, "a b", good())],
+            single(TOPIC_RESOURCE, "a b", good()),
         ),
-        (
-            "an empty topic",
-            vec![resource_change(TOPIC_RESOURCE, "", good())],
-        ),
-        ("type zero", vec![resource_change(0, "x", good())]),
-        ("an unknown type", vec![resource_change(99, "x", good())]),
+        ("an empty topic", single(TOPIC_RESOURCE, "", good())),
+        ("type zero", single(0, "x", good())),
+        ("an unknown type", single(99, "x", good())),
         (
             "a broker that is no number",
-            vec![resource_change(BROKER_RESOURCE, "seven", broker())],
+            single(BROKER_RESOURCE, "seven", broker()),
         ),
-        (
-            "a negative broker",
-            vec![resource_change(BROKER_RESOURCE, "-1", broker())],
-        ),
-        (
-            "the broker",
-            vec![resource_change(BROKER_RESOURCE, "0", broker())],
-        ),
-        (
-            "all brokers",
-            vec![resource_change(BROKER_RESOURCE, "", broker())],
-        ),
+        ("a negative broker", single(BROKER_RESOURCE, "-1", broker())),
+        ("the broker", single(BROKER_RESOURCE, "0", broker())),
+        ("all brokers", single(BROKER_RESOURCE, "", broker())),
         (
             "a setting of the broker that cannot change",
-            vec![resource_change(
+            single(
                 BROKER_RESOURCE,
                 "0",
                 vec![config_op("log.dirs", 0, Some("x"))],
-            )],
+            ),
         ),
         (
             "a value of the broker that is none",
-            vec![resource_change(
+            single(
                 BROKER_RESOURCE,
                 "0",
                 vec![config_op("log.retention.ms", 0, Some("x"))],
-            )],
+            ),
         ),
         (
             "a topic twice",
