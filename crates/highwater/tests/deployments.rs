@@ -170,7 +170,7 @@ fn revocation_option_without_crl_fails_config_check_and_startup() {
 }
 
 #[test]
-fn config_check_reports_jaas_syntax_error_as_only_error() {
+fn jaas_syntax_error_causes_no_follow_on_errors_in_config_check() {
     let deployment = Deployment::new(include_str!("secured/jaas.properties"));
     let jaas = include_str!("secured/jaas.conf").replacen("};", "}", 1);
     fs::write(deployment.dir.path().join("jaas.conf"), jaas).expect("written");

@@ -94,7 +94,7 @@ fn unusable_store_is_rejected_with_reason() {
 }
 
 #[test]
-fn setting_same_path_again_reloads_store_before_response() {
+fn setting_same_store_path_again_reloads_it_synchronously() {
     let (first, second) = (ca("First"), ca("Second"));
     let node = Node::start(&node_key(&first), "");
     let old = trusting(&node, "first.pem", &first.pem());
@@ -109,7 +109,7 @@ fn setting_same_path_again_reloads_store_before_response() {
 }
 
 #[test]
-fn connections_wait_for_stored_settings_after_restart() {
+fn restarted_broker_accepts_no_clients_until_dynamic_settings_apply() {
     let (server, trusted, untrusted) = (ca("Server"), ca("Trusted"), ca("Stranger"));
     let port = free_port();
     let quorum = format!(
@@ -139,8 +139,8 @@ fn connections_wait_for_stored_settings_after_restart() {
         Ok(())
     );
 
-    // Without its local copy and a controller, the broker knows only the permissive settings of its
-    // file.
+    // With no saved settings and no controller, the broker has only the permissive settings from
+    // its properties file.
     broker.kill();
     controller.kill();
     let _ = fs::remove_file(broker.path(SAVED_SETTINGS_FILE));
@@ -200,7 +200,7 @@ fn listener_stays_closed_while_its_stored_trust_store_is_missing() {
 }
 
 #[test]
-fn trust_store_cannot_be_deleted_while_clients_are_authenticated() {
+fn trust_store_cannot_be_deleted_while_client_auth_is_required() {
     let (server, trusted) = (ca("Server"), ca("Trusted"));
     let node = Node::start(&node_key(&server), "");
     let client = client_settings(&node, "client.pem", &server, &trusted);
@@ -221,7 +221,7 @@ fn trust_store_cannot_be_deleted_while_clients_are_authenticated() {
 }
 
 #[test]
-fn inter_node_listeners_fall_back_to_file_if_dynamic_settings_never_applied() {
+fn inter_node_listeners_fall_back_to_static_config_without_saved_settings() {
     let ca = ca("Known");
     let (clients, controller) = (free_port(), free_port());
     let trust = tempfile::NamedTempFile::new().expect("a file");
@@ -255,8 +255,8 @@ fn inter_node_listeners_fall_back_to_file_if_dynamic_settings_never_applied() {
     let error = node.wait_for("cannot be used");
     assert!(error.contains(SAVED_SETTINGS_FILE), "{error}");
 
-    // Follow the remedy in that error. The result is also the state after an upgrade from a release
-    // that stored settings without validation.
+    // Delete the saved settings, as the error advises. A node is in the same state after an upgrade
+    // from a release that did not validate dynamic settings.
     node.kill();
     fs::remove_file(node.path(SAVED_SETTINGS_FILE)).expect("removed");
     for _ in 0..2 {
@@ -331,7 +331,7 @@ fn plain_client(user: &str, password: &str) -> String {
 }
 
 #[test]
-fn provider_reference_is_resolved_and_never_revealed() {
+fn config_provider_secret_is_used_without_being_exposed() {
     let file = format!(
         "{}sasl.enabled.mechanisms=PLAIN\n\
          {JAAS_CONFIG_KEY}={PLAIN} user_alice=\"a\" user_bob=\"b\";\n\
@@ -366,7 +366,7 @@ fn provider_reference_is_resolved_and_never_revealed() {
     let saved = fs::read_to_string(node.path(SAVED_SETTINGS_FILE)).expect("a local copy");
     assert!(!saved.contains("hunter2"), "{saved}");
 
-    // The users of the properties file do not return when the reference can no longer be resolved.
+    // If the reference cannot be resolved, the node must not fall back to the static users.
     node.kill();
     fs::remove_file(node.path("secrets")).expect("removed");
     node.restart();

@@ -145,7 +145,7 @@ fn leader_that_rejects_writes_is_reported() {
     let data = tempfile::tempdir().expect("a directory");
     let active = &write_three_segments(data.path())[2];
     let mut bytes = fs::read(active).expect("read");
-    // Corrupt the magic byte. A cleanly closed log is not read until the first append.
+    // Corrupt the magic byte. After a clean shutdown, only the first append detects this.
     bytes[16] = 0x7f;
     fs::write(active, bytes).expect("written");
     let node = single_node(data.path());

@@ -122,7 +122,7 @@ fn fetch_of_all_partitions_does_not_exhaust_file_descriptors() {
     let record = write_to_all(&node, 5000);
     node.limit_open_files(OPEN_FILES);
     let mut remaining: BTreeSet<i32> = (0..PARTITIONS).collect();
-    // The records total 2 MB, and one response copies at most 1 MiB.
+    // Two fetches are needed: the records total 2 MB, and a response copies at most 1 MiB.
     for is_last in [false, true] {
         for read in call(&node, &fetch_request(&remaining))
             .responses

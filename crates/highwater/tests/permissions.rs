@@ -231,7 +231,7 @@ fn health_is_unknown_until_the_acls_allow_every_query() {
 }
 
 #[test]
-fn denials_and_changes_are_logged_and_repeated_denials_are_counted() {
+fn node_log_reports_denials_and_changes() {
     let mut node = Node::start("super.users=User:CN=admin");
     node.run("admin", "topic create orders").expect("allowed");
     for _ in 0..3 {
@@ -251,7 +251,7 @@ fn denials_and_changes_are_logged_and_repeated_denials_are_counted() {
 }
 
 #[test]
-fn audit_log_is_created_once_directory_exists_and_reopened_after_rotation() {
+fn audit_log_recovers_from_missing_directory_and_rotation() {
     let volume = tempfile::tempdir().expect("a directory");
     let dir = volume.path().join("mounted-later");
     let path = dir.join("audit.log");

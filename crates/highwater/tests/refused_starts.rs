@@ -102,8 +102,8 @@ struct Case {
     prepare: fn(&mut Fixture),
     code: i32,
     expected: &'static [&'static str],
-    /// Whether `config check` also reports the error. It does not for conflicts with other running
-    /// processes.
+    /// Whether `config check` also reports the error. `false` for conflicts with other running
+    /// processes, which it does not check.
     fails_config_check: bool,
 }
 
@@ -327,7 +327,7 @@ fn run_and_check(fixture: &Fixture, case: &Case, command: &[&str], code: i32) ->
 }
 
 #[test]
-fn failed_start_reports_cause_and_changes_nothing() {
+fn startup_with_bad_input_fails_without_modifying_files() {
     let mut failures = Vec::new();
     for case in CASES {
         let mut fixture = Fixture::new();
@@ -358,7 +358,7 @@ const FULL_VOLUME_SCRIPT: &str = "mount -t tmpfs -o size=64k tmpfs \"$2\" && { d
 
 #[test]
 #[ignore = "needs unprivileged mount namespaces"]
-fn start_on_full_volume_reports_it_and_writes_nothing() {
+fn startup_on_full_disk_fails_without_writing() {
     let fixture = Fixture::new();
     fixture.configure("");
     fs::create_dir(fixture.path("data")).expect("created");

@@ -94,7 +94,7 @@ fn start_dev_cluster(directory: &Path, extra_arguments: &[&str]) -> (ChildGuard,
 }
 
 #[test]
-fn node_survives_closed_pipes_and_shuts_down_cleanly_on_sighup() {
+fn sighup_shuts_node_down_cleanly_even_with_closed_output() {
     let directory = tempfile::tempdir().expect("a directory");
     let (dev, cluster) = start_dev_cluster(directory.path(), &[]);
     assert_eq!(cluster.exit_code("topic create orders"), Some(0));
@@ -160,7 +160,7 @@ fn normal_start_and_stop_log_each_step_once_without_warnings() {
 }
 
 #[test]
-fn unknown_topic_gives_exit_code_3_and_consumer_commits_only_printed_records() {
+fn commands_handle_unknown_topics_and_closed_output() {
     let directory = tempfile::tempdir().expect("a directory");
     let (_dev, cluster) = start_dev_cluster(directory.path(), &[]);
     assert_eq!(

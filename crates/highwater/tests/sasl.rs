@@ -144,7 +144,7 @@ fn principal_mapping_rules_and_config_providers_are_applied() {
 
 /// Uses typical Kafka properties files, with only the hosts, ports and paths adapted.
 #[test]
-fn secured_kafka_properties_files_start_unchanged() {
+fn node_starts_with_typical_secured_kafka_configs() {
     let trusted_ca = ca("Known");
     let files = [
         include_str!("secured/scram.properties"),

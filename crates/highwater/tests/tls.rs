@@ -220,7 +220,7 @@ fn changed_revocation_list_applies_without_a_restart() {
     });
     assert_eq!(node.list(&format!("{alice}{crl}")), Ok(()));
 
-    // The list also revokes the node's own certificate, which must not keep it from being applied.
+    // The list must be applied even though it also revokes the node's own certificate.
     write("ca.crl", &revocation_list(&ca, &[1, 2]));
     node.wait_for("uses its new certificates");
     assert!(node.list(&alice).is_err());
@@ -466,7 +466,7 @@ fn dynamic_change_can_replace_an_expired_certificate() {
 }
 
 #[test]
-fn failed_reload_is_retried_and_does_not_block_other_stores() {
+fn failed_store_reload_does_not_block_later_reloads() {
     let ca = ca("Known");
     let dir = tempfile::tempdir().expect("a directory");
     let write = |name: &str, text: &str| write(dir.path(), name, text);

@@ -11,8 +11,8 @@ use crate::statistics::median;
 
 /// Bytes produced per burst.
 const BURST_BYTES: usize = 256 << 20;
-/// Number of times that a burst fetches its data. A single pass is too cheap for the 10 ms
-/// resolution of CPU time.
+/// Number of times that a burst fetches its data. A single pass is too short to measure, because
+/// CPU time has a resolution of 10 ms.
 const BURST_PASSES: usize = 4;
 /// Bytes written and deleted before the first measurement, to fault in the memory behind the page
 /// cache.

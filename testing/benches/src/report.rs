@@ -221,7 +221,7 @@ fn evaluate_goals(
     ]
 }
 
-/// Explains a missed ratio goal by reporting the ratio that the floor server itself achieves.
+/// Explains why a cost ratio goal was missed, by showing the ratio of the baseline (floor) server.
 fn explain_missed_ratio(
     comparison: &Comparison,
     baseline: &[Cost],

@@ -153,7 +153,7 @@ pub(crate) fn create_topic(
         timeout_ms: 30_000,
         validate_only: false,
     };
-    // A broker that has just started may still be fenced, so that no replicas can be assigned.
+    // Retry: a newly started broker may still be fenced, and cannot be assigned replicas.
     let mut attempts = 0;
     loop {
         let response = connection.call(5, &request)?;

@@ -10,8 +10,9 @@ pub fn debug(program: &str) -> Result<PathBuf, Failure> {
     build(&debug_build_args(program), "debug", program)
 }
 
-/// Returns Cargo's arguments for [`debug`]. Selecting the whole workspace and one test gives
-/// dependencies the features that they have in tests. Other features would rebuild most crates.
+/// Returns Cargo's arguments for [`debug`]. They select the whole workspace and one test, so that
+/// dependencies get the same features as in a test build. A different feature set would rebuild
+/// most crates.
 #[must_use]
 pub fn debug_build_args(program: &str) -> [&str; 5] {
     ["--workspace", "--bin", program, "--test", "hostile"]

@@ -60,8 +60,8 @@ impl Outcome {
 }
 
 impl Outcome {
-    /// Returns the outcome for a check that this machine cannot run regardless of what is
-    /// installed. It is skipped even in CI.
+    /// Returns the outcome for a check that this machine can never run, even with all tools
+    /// installed. It counts as skipped even in CI.
     #[must_use]
     pub fn impossible(name: impl Into<String>, reason: impl fmt::Display) -> Self {
         Self {

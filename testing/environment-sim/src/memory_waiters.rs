@@ -6,7 +6,7 @@ use std::task::{Wake, Waker};
 
 use crate::process::LinkId;
 
-/// The links that a [`server::Budget`] has woken, and that must read again.
+/// The connections that can resume reading because a [`server::Budget`] has freed memory.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct MemoryWaiters(Arc<Mutex<BTreeSet<LinkId>>>);
 

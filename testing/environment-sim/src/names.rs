@@ -26,7 +26,7 @@ pub(crate) enum Address {
     Current,
     /// The result of an earlier lookup.
     Cached,
-    /// The lookup failed, and the dial fails with it.
+    /// The lookup failed, so the connection attempt fails too.
     Missing,
 }
 
@@ -108,7 +108,7 @@ mod tests {
     }
 
     #[test]
-    fn cached_address_survives_failed_lookups_but_not_a_restart() {
+    fn cached_address_is_used_after_failed_lookup_until_restart() {
         let mut names = NameResolver::default();
         assert_eq!(names.resolve(at(0), NODE, "a"), (at(0), Address::Current));
         names.set_server(NODE.process, server(5, true));

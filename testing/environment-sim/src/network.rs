@@ -118,8 +118,8 @@ impl Direction {
         self.last_arrival = self.last_arrival.min(now);
     }
 
-    /// Occupies this direction for `duration`, the time to transmit a packet, which delays all
-    /// later packets.
+    /// Marks this direction as busy for the transmission time of a packet, delaying all later
+    /// packets.
     pub(crate) fn occupy(&mut self, now: Instant, duration: Duration) {
         self.last_arrival = self.last_arrival.max(now) + duration;
     }

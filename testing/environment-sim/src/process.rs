@@ -66,7 +66,7 @@ pub(crate) struct RunningNode {
     pub(crate) node: Arc<dyn Node>,
     pub(crate) listeners: Vec<SimListener>,
     pub(crate) next_tick_at: Instant,
-    /// The time of the last tick, and how many times it has repeated at that time.
+    /// The time of the last tick, and the number of repeated ticks at that instant.
     pub(crate) last_tick: (Instant, u32),
     pub(crate) peers: BTreeMap<PeerKey, OutgoingConnection>,
     pub(crate) versions: VersionCache,
@@ -91,7 +91,7 @@ pub(crate) struct Process {
     pub(crate) clock: SimClock,
     pub(crate) disk: SimDisk,
     pub(crate) nodes: Vec<RunningNode>,
-    /// Number of starts. Events for an earlier run are discarded.
+    /// Number of times the process has started. Events from before a restart are discarded.
     pub(crate) run: u64,
     pub(crate) machine_is_up: bool,
     /// The process handles no events until this time, because it is paused or slow.

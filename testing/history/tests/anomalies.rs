@@ -97,7 +97,7 @@ fn detects_duplicates_of_idempotent_producers() {
                 s.send(0, 2, 1, 1, 1);
                 s.final_read(0, &[(0, 1, 1), (1, 2, 1), (2, 1, 1)]);
             },
-            // A deletion excuses a duplicate only if it separates the two copies.
+            // A duplicate is allowed only if the deletion offset lies between the two copies.
             &|s| {
                 s.delete(0, 0);
                 s.send(0, 1, 1, 1, 0);

@@ -13,8 +13,8 @@ use crate::server::wiring;
 /// Timeout for ZooKeeper requests. It is generous because ZooKeeper may still be starting.
 const ZOOKEEPER_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// Parses the config of a ZooKeeper-mode broker without an ID, using a placeholder ID. Returns
-/// `None` for any other file, or if the file has other errors, which the final parse reports.
+/// Parses the config of a ZooKeeper-mode broker that has no ID, using a placeholder ID. Returns
+/// `None` for any other config, and for an invalid one (its errors are reported later).
 fn config_without_id(properties: &Properties) -> Option<BrokerConfig> {
     let text = |key: &str| properties.get(key).map_or("", str::trim);
     let is_missing = text("node.id").is_empty() && ["", "-1"].contains(&text("broker.id"));
@@ -37,8 +37,8 @@ pub(super) fn apply_stored_id(properties: &mut Properties) {
     }
 }
 
-/// Returns whether ZooKeeper would generate the ID. If so, sets `node.id` to a placeholder that no
-/// real broker gets.
+/// Sets `node.id` to a placeholder if ZooKeeper would generate the ID at startup, and returns
+/// whether it did. No real broker has the placeholder ID.
 pub(super) fn add_placeholder(properties: &mut Properties) -> bool {
     apply_stored_id(properties);
     let config = config_without_id(properties).and_then(|config| config.zookeeper);

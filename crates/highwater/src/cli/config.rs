@@ -131,8 +131,8 @@ pub(crate) fn describe(
     output::print_text(&text)
 }
 
-/// Returns the reason why a config value is ignored, if it is. Applies only to Highwater brokers,
-/// which are recognized by the config's documentation text.
+/// Returns why the broker ignores a setting, or `None` if it does not. Only Highwater brokers are
+/// checked; they are recognized by the documentation text that they return.
 fn ignored_setting_note(entry: &ConfigEntry) -> Option<&'static str> {
     let is_highwater = settings::topic_setting(&entry.name)
         .is_some_and(|setting| entry.documentation.as_deref() == Some(setting.doc));

@@ -160,8 +160,8 @@ impl Consumer<'_> {
         Ok(Fetcher::new(topic, start_offsets, self.reset_position()))
     }
 
-    /// Returns where to continue after an out-of-range error. This is never an absolute offset,
-    /// which would be out of range again.
+    /// Returns the position to reset to after an out-of-range error. An absolute start offset is
+    /// not reused, because it would be out of range again.
     fn reset_position(&self) -> OffsetSpec {
         match self.start {
             OffsetSpec::Latest | OffsetSpec::BeforeEnd(_) => OffsetSpec::Latest,
@@ -208,7 +208,7 @@ impl Consumer<'_> {
             }
             Err(error) if self.should_retry(&error, cluster) => {
                 thread::sleep(Duration::from_millis(100));
-                // If the refresh fails, the next failed fetch repeats it.
+                // If the metadata refresh fails, the next fetch error triggers another.
                 let _ = cluster.refresh(&self.command.topic);
                 Ok(())
             }
@@ -216,8 +216,8 @@ impl Consumer<'_> {
         }
     }
 
-    /// Prints buffered records for up to `POLL_TIMEOUT`, and advances `printed` past those written
-    /// to standard output.
+    /// Prints buffered records for up to `POLL_TIMEOUT`, and updates `printed` with the offset
+    /// after the last record written.
     fn print(
         &mut self,
         fetcher: &Fetcher,

@@ -164,7 +164,7 @@ fn add_secrets(
             properties.set(key, path.display().to_string());
             continue;
         }
-        // The error omits the value of the variable, which may be the password itself by mistake.
+        // Keep the variable's value out of the error: it may mistakenly hold the password itself.
         let password = read_text(&path).map_err(|error| {
             let message = format!("cannot read the file that {name} names: {error}");
             let remedy = format!(
@@ -333,7 +333,7 @@ mod tests {
             apply(file_settings, &[missing]).as_deref(),
             Ok("a hunter2 - b hunter2")
         );
-        // The machine's CAs must not replace a trust store that is not mounted.
+        // If the trust store is not mounted, the node must not fall back to the system's CAs.
         let unmounted = [("KAFKA_SSL_TRUSTSTORE_FILENAME", "unmounted.jks")];
         assert_eq!(
             apply("", &unmounted).as_deref(),

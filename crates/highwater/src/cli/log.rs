@@ -177,8 +177,8 @@ impl LineQueue {
     }
 }
 
-/// Writes a line, preceded by a notice if `lost` lines were dropped. Returns the number of lost
-/// lines that remain unreported.
+/// Writes a line, preceded by a notice if `lost` earlier lines were dropped. Returns the number of
+/// dropped lines that still have to be reported.
 fn write(out: &mut dyn Write, line: &[u8], lost: u64) -> u64 {
     if lost > 0 && writeln!(out, "({lost} log lines could not be written)").is_err() {
         return lost + 1;
@@ -278,7 +278,7 @@ mod tests {
     }
 
     #[test]
-    fn lines_lost_on_full_volume_are_reported_later() {
+    fn lines_dropped_while_disk_is_full_are_reported_later() {
         let mut volume = Volume {
             text: Vec::new(),
             space: 4,

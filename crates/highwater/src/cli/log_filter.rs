@@ -46,7 +46,7 @@ mod tests {
     }
 
     #[test]
-    fn former_path_selects_moved_module() {
+    fn filter_with_old_module_path_matches_moved_module() {
         for (former, current) in moved_modules() {
             let former_crate = former.split("::").next().unwrap();
             assert!(enables_debug(&format!("warn,{former}=debug"), current));

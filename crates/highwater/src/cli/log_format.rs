@@ -1,4 +1,4 @@
-//! Keeps every log event on one line of bounded length, whatever text from clients it contains.
+//! Keeps each log event on one line of bounded length, even if it contains client-supplied text.
 
 use std::fmt;
 
@@ -87,7 +87,7 @@ mod tests {
     }
 
     #[test]
-    fn long_values_are_truncated_and_later_fields_remain() {
+    fn truncating_long_value_keeps_later_fields() {
         let long = "x".repeat(30_000);
         let line = capture_log(|| tracing::info!(group = %long, count = 2, "{long}"));
         assert!(line.len() < MESSAGE_BYTES_MAX + FIELD_BYTES_MAX + 100);

@@ -131,7 +131,7 @@ mod tests {
     }
 
     #[test]
-    fn closed_pipe_is_ignored_but_full_disk_fails() {
+    fn write_errors_other_than_broken_pipe_fail_the_command() {
         let written = |kind| write(&mut FailingWriter(kind), "text");
         assert!(written(io::ErrorKind::BrokenPipe).is_ok());
         let failure = written(io::ErrorKind::StorageFull).expect_err("nothing was written");
@@ -139,7 +139,7 @@ mod tests {
     }
 
     #[test]
-    fn table_columns_are_aligned_and_json_keys_are_snake_case() {
+    fn rows_are_formatted_as_table_and_as_json() {
         let rows = vec![
             vec![Value::from("a"), Value::from(vec![1, 2])],
             vec!["long".into(), Value::Null],

@@ -89,8 +89,8 @@ pub(super) fn resolve(properties: &Properties, origin: &str) -> Result<Propertie
     report_problems(resolve_with_errors(properties), origin)
 }
 
-/// Like [`resolve`], but leaves the references unresolved if one is invalid. Commands that only
-/// read a node's file may run without that node's secrets.
+/// Like [`resolve`], but leaves the references unresolved if one is invalid. For commands that only
+/// read a node's properties file and may lack access to its secrets.
 pub(super) fn resolve_if_possible(
     properties: &Properties,
     origin: &str,
@@ -183,7 +183,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn provider_follows_links_only_within_its_allowed_paths() {
+    fn config_provider_follows_symlinks_only_within_allowed_paths() {
         let dir = tempfile::tempdir().expect("a directory");
         let volume = dir.path().join("volume");
         std::fs::create_dir_all(volume.join("..1")).expect("created");

@@ -1,6 +1,6 @@
 //! Finds the voters for a controller that is configured with bootstrap addresses only, as is usual
-//! in Kafka 4. `kafka-storage.sh format` and Kafka's controllers store the voters in the metadata
-//! log directory.
+//! in Kafka 4. The voters are read from the metadata log directory, where `kafka-storage.sh format`
+//! and Kafka's controllers store them.
 
 use std::path::Path;
 

@@ -42,7 +42,7 @@ pub(crate) fn start(path: &str) {
     let started = thread::Builder::new()
         .name("audit".to_owned())
         .spawn(move || {
-            // Creates the file, or reports a wrong path, before the first line.
+            // Open the file now, so that a bad path is reported at startup.
             retry(&mut file, AuditFile::open);
             for line in lines {
                 queue.deliver(&line, |line| retry(&mut file, |file| file.append(line)));
@@ -146,7 +146,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn excess_denials_are_dropped_but_change_events_are_kept() {
+    fn queue_overflow_drops_denials_before_change_events() {
         let (queue, lines) = Queue::new();
         let name = "a".repeat(1 << 20);
         let fields = |event| format!("\"event\":\"{event}\",\"resource\":\"{name}\"");

@@ -82,16 +82,17 @@ impl LoadedStores {
 }
 
 struct ListenerTls {
-    /// Never held while files are read: a read can hang, and the metadata applier takes this lock.
+    /// Do not hold this lock while reading files: a hung read would block the metadata applier,
+    /// which also takes it.
     loaded: Mutex<Arc<LoadedStores>>,
     server: Option<ReloadableTls<ServerConfig>>,
     client: Option<ReloadableTls<ClientConfig>>,
 }
 
 impl Certificates {
-    /// Loads all stores. Broker listeners accept no connection before [`Certificates::install`],
-    /// because dynamic settings may override `node`. Controller listeners cannot wait for the
-    /// metadata.
+    /// Loads all key and trust stores. Broker listeners reject connections until
+    /// [`Certificates::install`] is called, because dynamic settings may override those in `node`.
+    /// Controller listeners open immediately, because they are needed to obtain the metadata.
     pub(crate) fn open(node: &BrokerConfig) -> Result<Self, String> {
         let (mut listeners, expiries) = (BTreeMap::new(), CertificateExpiries::default());
         for (name, config) in &node.tls {

@@ -116,7 +116,7 @@ async fn accept(listener: TcpListener, sources: Arc<(MetricSources, ProcessMetri
             )
             .await;
         }));
-        // Lets the connection start before a burst of later ones can evict it.
+        // Yield so that this connection is served before a burst of new ones can evict it.
         tokio::task::yield_now().await;
     }
 }

@@ -253,8 +253,8 @@ impl RequestMetrics {
             pending: waiting, ..
         }) = state
         {
-            // Drop stale entries. An entry is never removed if another thread responded before it
-            // was added.
+            // Drop stale entries. They are left behind when another thread sends the response
+            // before the request is recorded here.
             waiting.retain(|it| it.sequence + PENDING_MAX > id.sequence);
             waiting.push(PendingRequest {
                 sequence: id.sequence,

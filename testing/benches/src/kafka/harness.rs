@@ -34,7 +34,7 @@ const JAVA_OPTIONS: &str = "-Xms1g -Xmx1g -XX:-UseSerialGC -XX:+UseG1GC -XX:MaxG
 /// Duration of the idle measurement.
 const IDLE_TIME: Duration = Duration::from_secs(5);
 const TIMEOUT: Duration = Duration::from_secs(120);
-/// Bytes of page cache to warm up. This is more than one measurement writes.
+/// Bytes of page cache to warm up. Exceeds the amount written by one measurement.
 const WARM_BYTES: usize = 800 << 20;
 
 #[derive(Clone, Copy, Debug, Default)]

@@ -4,7 +4,7 @@
 /// The client workload.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Load {
-    /// This many unthrottled Java producers, each connected to every broker.
+    /// The given number of unthrottled Java producers, each connected to every broker.
     Produce(u32),
     /// One unthrottled librdkafka producer.
     Librdkafka,
@@ -12,9 +12,9 @@ pub(super) enum Load {
     PerfTest,
     /// A Java consumer reads stored records.
     Consume,
-    /// A producer writes at half of Kafka's rate in the base row, and a consumer reads.
+    /// One producer at half of Kafka's throughput in the base workload, and one consumer.
     Paced,
-    /// A producer that commits transactions of this many records.
+    /// A transactional producer with the given number of records per transaction.
     Transact(u32),
     /// This many idle connections.
     Idle(usize),
@@ -67,7 +67,7 @@ impl Row {
 }
 
 /// Number of records to consume. The stored records are read several times, because one pass is too
-/// cheap to measure.
+/// short to measure.
 const CONSUMED_RECORDS: u32 = 1_000_000;
 
 pub(super) const BASE: Row = Row {

@@ -41,8 +41,8 @@ pub(crate) struct Content {
     changed_from: usize,
     /// The corruption in `current` that has not been overwritten.
     originals: OriginalBytes,
-    /// The corruption in `durable`. A crash can bring it back until the overwriting data is
-    /// flushed.
+    /// The original values of the corrupted bytes in `durable`. Overwritten corruption can reappear
+    /// in a crash until the overwrite is flushed.
     durable_originals: OriginalBytes,
 }
 

@@ -234,8 +234,8 @@ impl SimDisk {
     }
 
     /// Like [`SimDisk::inspect`], but also passes the lowest position that may have changed since
-    /// the last call, so it supports only one observer. Passes the content as it was written,
-    /// without injected corruption.
+    /// the last call. Each call resets that position, so a file can have only one observer. The
+    /// content excludes injected corruption.
     pub fn inspect_changes<T>(
         &self,
         path: &Path,

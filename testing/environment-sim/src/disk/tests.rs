@@ -9,7 +9,7 @@ fn path(text: &str) -> &Path {
 }
 
 #[test]
-fn process_crash_keeps_all_data_and_releases_lock() {
+fn process_crash_loses_no_written_data() {
     let disk = SimDisk::new();
     disk.create_dir_all(path("/d")).expect("created");
     let lock = disk.lock(path("/d/.lock")).expect("free");
@@ -36,7 +36,7 @@ fn process_crash_keeps_all_data_and_releases_lock() {
 }
 
 #[test]
-fn machine_crash_keeps_flushed_data_and_random_part_of_rest() {
+fn machine_crash_loses_only_unflushed_data() {
     let mut outcomes = BTreeSet::new();
     let mut missing = 0;
     for seed in 0..300 {
@@ -122,7 +122,7 @@ fn flush_covers_only_writes_made_before_it_started() {
 }
 
 #[test]
-fn failed_flush_can_lose_data_and_full_disk_rejects_writes() {
+fn failed_flush_and_full_disk_are_simulated() {
     let disk = SimDisk::new();
     let file = disk.open(path("/f"), OpenMode::Create).expect("created");
     let fault = DiskFault {
@@ -174,7 +174,7 @@ fn failed_write_leaves_random_prefix() {
 }
 
 #[test]
-fn remount_loses_unflushed_data_and_changes_only_the_mount_id() {
+fn remount_loses_unflushed_data_without_reboot() {
     let mut is_any_lost = false;
     for seed in 0..20 {
         let disk = SimDisk::new();
@@ -196,7 +196,7 @@ fn remount_loses_unflushed_data_and_changes_only_the_mount_id() {
 }
 
 #[test]
-fn restore_reverts_disk_and_wipe_empties_it() {
+fn disk_can_be_restored_or_wiped() {
     let disk = SimDisk::new();
     disk.write_atomically(path("/f"), b"old").expect("written");
     let (copy, boot) = (
@@ -266,7 +266,7 @@ fn corruption_is_tracked_until_overwritten_or_truncated() {
 }
 
 #[test]
-fn crash_can_restore_corruption_until_overwrite_is_flushed() {
+fn overwritten_corruption_can_reappear_after_crash_unless_flushed() {
     let written: Vec<u8> = (0..6000_u16).map(|it| it.to_le_bytes()[0]).collect();
     let after = |is_flushed: bool, seed| {
         let disk = SimDisk::new();

@@ -17,7 +17,8 @@ type Names = BTreeMap<String, Child>;
 #[derive(Clone, Debug, Default)]
 struct Dir {
     names: Names,
-    /// The entries before each change since the last flush. The first element is the durable state.
+    /// Snapshots of the entries, one taken before each unflushed change. The first is the durable
+    /// state.
     history: Vec<Names>,
 }
 

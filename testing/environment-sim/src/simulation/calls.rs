@@ -25,8 +25,8 @@ fn format_outcome(outcome: &Result<Response, CallError>) -> String {
     }
 }
 
-/// Takes the next chunk of pending data, so the caller must repeat it until the writer is empty.
-/// Returns `None` if a file range cannot be read.
+/// Takes the next chunk of pending data. Call this repeatedly to drain the writer. Returns `None`
+/// if a file range cannot be read.
 pub(super) fn take_next_chunk(writer: &FrameWriter, mut advance: impl FnMut(u64)) -> Option<Bytes> {
     let mut all = Vec::new();
     let mut slices = [IoSlice::new(&[]); 64];
@@ -281,7 +281,7 @@ impl Simulation {
                         peer.link = alive;
                         peer.machine.on_connected(now, login);
                     }
-                    // A refusal at a cached address does not prove that the peer is down.
+                    // Report a refusal only for a fresh address, since a cached one may be stale.
                     (None, _) if peer.address == Address::Current => {
                         peer.machine.on_dial_failed(&CallError::Refused);
                     }

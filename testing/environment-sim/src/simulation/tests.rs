@@ -321,7 +321,7 @@ fn unflushed_writes_survive_process_crash_but_not_machine_crash() {
 }
 
 #[test]
-fn dial_to_crashed_process_on_live_machine_is_refused() {
+fn connection_is_refused_if_process_is_down_but_machine_is_up() {
     let history = run_history(3, true, Crash::Process);
     let stats = history.written.lock().expect("not poisoned");
     assert!(stats.errors.contains_key("Refused"), "{:?}", stats.errors);
@@ -404,7 +404,7 @@ fn count_outcomes(
 }
 
 #[test]
-fn stalled_connections_and_hung_dials_time_out() {
+fn stalled_connections_and_connection_attempts_time_out() {
     let stalls = NetworkSettings {
         stall_per_million: 20_000,
         ..NetworkSettings::default()
@@ -442,7 +442,7 @@ fn stalled_connections_and_hung_dials_time_out() {
 }
 
 #[test]
-fn dial_succeeds_within_a_second_after_a_partition_heals() {
+fn connection_succeeds_within_a_second_after_partition_heals() {
     let outcomes = count_outcomes(
         NetworkSettings::default(),
         |simulation, register, client| {

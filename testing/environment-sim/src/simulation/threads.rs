@@ -147,8 +147,8 @@ impl Threads {
 }
 
 impl Simulation {
-    /// Sets the latency of a process's disk, which lasts across restarts. Operations in flight end
-    /// no later than if they had started now, so the default latency ends a hang.
+    /// Sets the latency of a process's disk. The setting survives restarts. It also caps the
+    /// remaining time of operations in flight, so restoring the default unblocks a hung disk.
     pub fn set_disk_latency(&mut self, id: ProcessId, latency: DiskLatency) {
         let now = self.now;
         self.trace
@@ -165,8 +165,8 @@ impl Simulation {
         }
     }
 
-    /// Returns the distinct calls into nodes that have flushed synchronously so far, regardless of
-    /// the disk latency.
+    /// Returns the distinct node calls that have made a synchronous flush, even if the disk had no
+    /// latency.
     #[must_use]
     pub fn blocking_flushes(&self) -> &BTreeSet<BlockingFlush> {
         &self.blocking_flushes
@@ -325,7 +325,8 @@ impl Simulation {
         !latency.total(operations).is_zero()
     }
 
-    /// Continues with `then` after the latency of `operations`, and blocks a thread until then.
+    /// Schedules `then` for when `operations` complete. The thread in `blocks`, if any, is blocked
+    /// until that time.
     pub(super) fn wait_for_disk(
         &mut self,
         id: NodeId,

@@ -182,7 +182,7 @@ impl SimZookeeper {
         let connection = client.connection.take();
         let was_attached = std::mem::take(&mut client.is_attached);
         if client.partitioned_until <= now {
-            // Pings are not modelled, but would have been exchanged until now.
+            // Pings are not simulated. Assume that they succeeded up to now.
             client.last_heard = now;
         }
         let (number, last_heard) = (client.number, client.last_heard);

@@ -288,7 +288,7 @@ fn reads_can_be_stale_until_sync() {
 }
 
 #[test]
-fn outcome_of_lost_write_is_final_after_reconnect() {
+fn interrupted_write_cannot_take_effect_after_reconnect() {
     let (mut applied, mut not_applied) = (0, 0);
     for seed in 0..200 {
         let mut fixture = Fixture::new(SimZookeeperSettings {
@@ -353,7 +353,7 @@ fn partitioned_client_learns_of_expiry_after_reconnecting() {
 }
 
 #[test]
-fn without_quorum_writes_fail_and_sessions_do_not_expire() {
+fn ensemble_without_quorum_makes_no_progress() {
     let mut fixture = Fixture::new(SimZookeeperSettings::default());
     fixture.open(A, 1);
     fixture

@@ -259,7 +259,7 @@ fn read_all(log: &mut PartitionLog, start: Offset, end: Offset) {
         let outcome = match log.read(&request) {
             Ok(outcome) => outcome,
             Err(LogError::Corrupt { offsets, .. }) => {
-                // The range starts at the read position or after a gap.
+                // The corrupt range may start after `from` if the log has an offset gap.
                 assert!(
                     offsets.end > from,
                     "{from} is not before the end of {offsets:?}"

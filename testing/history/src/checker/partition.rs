@@ -20,7 +20,7 @@ pub(super) struct AcknowledgedSend {
     pub(super) first: u64,
     pub(super) count: u32,
     pub(super) base_offset: i64,
-    /// The end of the acknowledged records when the send began.
+    /// The offset after the highest record that was acknowledged when the send began.
     pub(super) acknowledged_end: i64,
 }
 
@@ -150,8 +150,8 @@ impl Partition {
         }
         let other = *self.first_offsets.entry(value).or_insert(offset);
         let sent = self.sent.get(&value).copied().unwrap_or_default();
-        // As in Kafka, a replica that restarts its log above deleted records has no producer state
-        // for them. If it becomes the leader, it cannot detect a retry as a duplicate.
+        // As in Kafka, a replica that resumes replication after a deleted range has no producer
+        // state for that range. If it becomes the leader, it cannot deduplicate a retry.
         let lost_producer_state = (other.min(offset) + 1..=other.max(offset))
             .contains(&self.deleted_below)
             || self.deleted_below == i64::MAX;

@@ -12,7 +12,7 @@ use crate::{ClientEvent, Entry, Operation, Outcome};
 struct PendingOperation {
     operation: Operation,
     at: u64,
-    /// The end of the partition's acknowledged records at invocation.
+    /// The offset after the partition's highest acknowledged record when the operation began.
     acknowledged_end: i64,
     /// The highest acknowledged commit for the group and partition at invocation.
     committed: i64,
@@ -271,7 +271,7 @@ impl HistoryChecker {
                 self.groups
                     .check_fetched_offset(group, &key, *offset, committed, report);
             }
-            // A mismatched outcome is a bug in the recorder, and says nothing about the cluster.
+            // A result of the wrong type is a bug in the test client, not a cluster anomaly.
             _ => {}
         }
     }

@@ -90,7 +90,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn entity_parses_with_one_part_or_user_and_client_id() {
+    fn quota_entity_is_single_part_or_user_with_client_id() {
         let read = |text| parse_entity(text).map(|EntityName(parts)| parts);
         let part = |kind: &str, name: Option<&str>| EntityPart {
             entity_type: kind.to_owned(),

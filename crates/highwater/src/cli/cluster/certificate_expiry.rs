@@ -33,7 +33,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn certificate_is_reported_in_its_last_30_days() {
+    fn certificate_expiring_within_30_days_is_reported() {
         let now = 1_000 * SECONDS_PER_DAY;
         assert_eq!(
             expiry_finding(2, now + WARNING_DAYS * SECONDS_PER_DAY, now),

@@ -224,7 +224,7 @@ mod tests {
     }
 
     #[test]
-    fn election_is_needed_only_without_suitable_leader() {
+    fn election_is_skipped_if_partition_already_has_suitable_leader() {
         assert!(!needs_election(
             ElectionKind::Preferred,
             &partition(1, &[1], &[])
@@ -244,7 +244,7 @@ mod tests {
     }
 
     #[test]
-    fn unaccepted_loss_fails_and_suggests_explain() {
+    fn error_for_missing_accept_loss_flag_suggests_explain_command() {
         let name = PartitionName {
             topic: "orders".to_owned(),
             index: 3,

@@ -72,8 +72,8 @@ impl QuorumStatus {
         }
     }
 
-    /// The number of voters that may still fail. `None` if there is no working majority, or if
-    /// the store does not report fetch times.
+    /// Returns how many more voter failures the quorum tolerates, or `None` if it has no majority
+    /// or the voters' fetch times are unknown.
     pub(super) fn failures_tolerated(&self) -> Option<usize> {
         let quorum = self.description()?;
         leader_time(quorum)?;
@@ -92,8 +92,8 @@ impl QuorumStatus {
         format!("Controller failures tolerated: {count}\n")
     }
 
-    /// Returns whether the voters' fetch times are reported. They are not in ZooKeeper mode, or by
-    /// Kafka before 3.3.
+    /// Returns whether the voters' fetch times are known. ZooKeeper mode and Kafka versions before
+    /// 3.3 do not report them.
     pub(super) fn has_fetch_times(&self) -> bool {
         self.description().and_then(leader_time).is_some()
     }

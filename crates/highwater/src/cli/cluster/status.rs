@@ -206,7 +206,7 @@ impl ClusterStatus {
                     continue;
                 }
             };
-            // The partition states may have come from this broker's stale metadata.
+            // Report a broker that cannot reach the controller: its metadata may be stale.
             if let (QuorumStatus::Active(_), Err(error)) = (&self.quorum, &report.quorum)
                 && is_controller_unreachable(error)
             {

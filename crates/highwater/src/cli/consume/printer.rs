@@ -274,7 +274,7 @@ mod tests {
     }
 
     #[test]
-    fn offset_advances_only_past_completely_written_records() {
+    fn offset_advances_only_after_record_is_fully_written() {
         let mut pipe = Pipe::default();
         let mut printer = printer(&mut pipe, u64::MAX);
         assert!(printer.buffer(&fetched(&["a", "b", "c"])).expect("taken"));
@@ -302,7 +302,7 @@ mod tests {
     }
 
     #[test]
-    fn partially_written_record_is_completed_after_discard() {
+    fn discarding_pending_output_finishes_partially_written_record() {
         let mut pipe = Pipe {
             space: 3,
             ..Pipe::default()

@@ -17,7 +17,8 @@ use super::temporary::TemporaryDirectory;
 pub(super) const DEFAULT_PORT: u16 = 9092;
 /// Number of brokers if neither `--brokers` nor an existing data directory determines it.
 const DEFAULT_BROKERS: u16 = 3;
-/// Number of voters. Smaller clusters use a single voter, because two tolerate no failure either.
+/// Number of voters. A cluster with fewer brokers uses a single voter, because two voters cannot
+/// tolerate a failure either.
 const VOTERS: u16 = 3;
 const PROPERTIES_FILE: &str = "server.properties";
 
@@ -402,7 +403,7 @@ mod tests {
     }
 
     #[test]
-    fn metadata_mode_is_fixed_at_first_start() {
+    fn metadata_mode_cannot_change_after_first_start() {
         let directory = tempfile::tempdir().expect("a directory");
         let mut arguments = command(Some(2), directory.path());
         arguments.zookeeper = true;
@@ -422,7 +423,7 @@ mod tests {
     }
 
     #[test]
-    fn security_mode_is_fixed_at_first_start() {
+    fn security_mode_cannot_change_after_first_start() {
         let directory = tempfile::tempdir().expect("a directory");
         let mut arguments = command(Some(3), directory.path());
         arguments.secure = true;

@@ -33,8 +33,8 @@ const STARTUP_POLL_INTERVAL: Duration = Duration::from_millis(5);
 pub(crate) fn run(command: &DevCommand, output: &Output) -> Result<(), Failure> {
     let stop = StopSignal::listen();
     let layout = Layout::create(command)?;
-    // Keep the directory after an error, whose message may refer to log files in it. The next start
-    // removes it.
+    // On error, skip the cleanup, because the message may refer to log files in the directory. The
+    // next start removes it.
     run_cluster(command, &layout, &stop, output)?;
     layout.clean_up();
     Ok(())

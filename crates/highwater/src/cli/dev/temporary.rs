@@ -82,7 +82,7 @@ mod tests {
         let abandoned = TemporaryDirectory::create(parent.path()).expect("another name");
         let (abandoned, lock) = (abandoned.path.clone(), abandoned._lock);
         assert!(running.path != abandoned);
-        // Has no lock file, so it is not known to be abandoned.
+        // A directory without a lock file is kept, because it may still be in use.
         let other = parent.path().join("highwater-dev-data");
         fs::create_dir(&other).expect("made");
         drop(lock);

@@ -45,7 +45,7 @@ pub(crate) enum ProbeError {
     Unreachable(String),
     /// The log directory has failed.
     DirectoryFailed(String),
-    /// The broker has no such replica, or not yet.
+    /// The broker does not host this replica, or has not created it yet.
     NoReplica,
     /// The broker responds, but rejects the query.
     Rejected(String),

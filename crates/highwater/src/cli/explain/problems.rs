@@ -1,4 +1,5 @@
-//! The part of an explanation that comes from the replicas' brokers instead of the metadata.
+//! Diagnoses the problems that brokers report for their replicas and that the metadata does not
+//! show.
 
 use client::PartitionHealth;
 

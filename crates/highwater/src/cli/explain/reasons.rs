@@ -52,17 +52,17 @@ pub(crate) enum Eligibility {
 /// The records that electing a replica would discard, estimated from the reachable logs.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(crate) struct EstimatedLoss {
-    /// The lost offset range, `from..to`. It refers to the log that has the most records missing
-    /// from the candidate.
+    /// The lost offset range, `from..to`, in the replica log that would lose the most records.
     pub(crate) from: i64,
     pub(crate) to: i64,
-    /// The broker with that log, or `None` if no reachable log has more records.
+    /// The broker that hosts that log, or `None` if no reachable log has more records than the
+    /// candidate.
     pub(crate) held_by: Option<i32>,
     /// Number of lost records that are known to be committed.
     pub(crate) committed: i64,
     /// Estimated size of the lost records.
     pub(crate) bytes: Option<u64>,
-    /// The lost records have timestamps after `after` and up to `until`, in Unix milliseconds.
+    /// The time range of the lost records, `(after, until]`, in Unix milliseconds.
     pub(crate) after: Option<i64>,
     pub(crate) until: Option<i64>,
     /// ISR or ELR members that are unreachable and may have more records.

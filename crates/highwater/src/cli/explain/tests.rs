@@ -372,7 +372,7 @@ fn leader_with_full_disk_is_reported() {
 }
 
 #[test]
-fn follower_problem_or_unknown_problem_kind_gives_degraded_verdict() {
+fn verdict_is_degraded_for_follower_or_unrecognized_problem() {
     for (leader, problem) in [(2, "3 corrupt offsets"), (1, "3 future_kind text")] {
         let explanation = explain(&with_problem(leader, &[1, 2, 3], problem));
         assert_eq!(explanation.verdict, "degraded");
@@ -381,8 +381,8 @@ fn follower_problem_or_unknown_problem_kind_gives_degraded_verdict() {
 }
 
 #[test]
-fn withdrawn_replica_is_not_blamed_on_a_failed_directory_or_broker() {
-    // Older brokers withdraw a replica without reporting why.
+fn replica_taken_offline_by_its_broker_is_not_reported_as_disk_or_broker_failure() {
+    // Older brokers take a replica offline without reporting why.
     for problem in ["3 disk_full its disk is full", ""] {
         let mut facts = with_problem(2, &[2, 3], problem);
         facts.state.offline = vec![1];

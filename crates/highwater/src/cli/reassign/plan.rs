@@ -257,9 +257,9 @@ impl<'a> PlanBuilder<'a> {
     }
 }
 
-/// Balances the preferred leaders. A broker remains the preferred leader of its partitions until it
-/// has its fair share. For each further partition, the replica that leads the fewest partitions is
-/// moved to the front.
+/// Balances the preferred leaders. Each broker keeps its current leaderships up to its fair share.
+/// In the remaining partitions, the replica with the fewest leaderships becomes the preferred
+/// leader.
 fn spread_leaders(plan: &mut Plan, targets: &[TargetBroker]) {
     let share = plan.len().div_ceil(targets.len().max(1));
     let mut leads: BTreeMap<i32, usize> = BTreeMap::new();
@@ -357,7 +357,7 @@ mod tests {
     }
 
     #[test]
-    fn heading_is_ignored_but_second_plan_is_rejected() {
+    fn plan_file_may_contain_headings_but_only_one_plan() {
         let plan = round_robin(1, 3, 2);
         let json = to_json(&plan).to_string();
         let titled = format!("Proposed partition reassignment configuration\n{json}\n");

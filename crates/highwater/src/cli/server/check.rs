@@ -167,7 +167,7 @@ mod tests {
     }
 
     #[test]
-    fn valid_file_is_described_without_creating_directories() {
+    fn checking_valid_file_creates_no_directories() {
         let (report, dir) = check(
             "node.id=1\n\
              listeners=PLAINTEXT://127.0.0.1:0\n\

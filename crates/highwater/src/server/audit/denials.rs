@@ -125,7 +125,7 @@ mod tests {
     }
 
     #[test]
-    fn repeating_client_is_limited_without_suppressing_other_clients() {
+    fn rate_limit_on_one_client_does_not_affect_others() {
         let mut window = Window::default();
         assert_eq!(count_admitted(&mut window, (0..500).map(|_| (0, 0))), 1);
         let distinct = (0..500).map(|text| (1, text));

@@ -1,4 +1,4 @@
-//! The audit log's file, which follows log rotation.
+//! Writes the audit log file, and reopens it after log rotation.
 
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Write};

@@ -22,13 +22,13 @@ pub(super) fn check_change(
 ) -> Result<(), String> {
     let old = &current.stores;
     let now = UnixTime::now();
-    // An expired certificate is evaluated at its last valid second, which shows whether the trust
-    // store is meant to accept it.
+    // Verify an expired certificate as of its expiry time, so that the result depends only on
+    // whether the trust store accepts it.
     let expiry = old.certificate().and_then(tls::expires_at);
     let last_valid = expiry.map_or(now, |it| {
         now.min(UnixTime::since_unix_epoch(Duration::from_secs(it)))
     });
-    // If connections already fail, the repair need not be compatible with the current settings.
+    // A change that repairs broken connections need not be compatible with the old settings.
     let mut is_repair = current.is_closed || last_valid < now;
     let mut working_roles = Vec::new();
     for role in roles(current, config, last_valid) {

@@ -36,7 +36,7 @@ pub(super) fn reload(
     let mut stores = current.clone();
     stores.read(store, config)?;
     let configs = build(config, &stores)?;
-    // A certificate that has expired while in use must not block the other stores.
+    // Check only on a key store reload, so an expired certificate blocks no other reload.
     if store == Store::Keys {
         check_node_certificate(config, &stores)?;
     }
@@ -92,9 +92,9 @@ fn build(config: &TlsConfig, stores: &Stores) -> Result<TlsConfigs, String> {
     })
 }
 
-/// Rejects a certificate with which nodes could not connect to each other. Revocation is not
-/// checked: a list that revokes this node's certificate must still take effect for all other
-/// certificates.
+/// Rejects a certificate that would prevent nodes from connecting to each other. Revocation is not
+/// checked, because a revocation list must take effect even if it includes this node's own
+/// certificate.
 fn check_node_certificate(config: &TlsConfig, stores: &Stores) -> Result<(), String> {
     let is_between_nodes = config.uses.accepts && config.uses.connects;
     let Some(identity) = stores.identity.as_ref().filter(|_| is_between_nodes) else {

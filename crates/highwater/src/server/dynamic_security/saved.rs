@@ -1,4 +1,4 @@
-//! The local copy of the dynamic TLS and SASL settings that each listener has last applied.
+//! Keeps a local copy of the dynamic TLS and SASL settings last applied to each listener.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File, OpenOptions};

@@ -13,7 +13,7 @@ use settings::{BrokerConfig, KeysEndpoint, SigningKeys};
 
 use super::{Backoff, http};
 
-/// Minimum interval between the early refreshes that tokens with unknown key IDs trigger.
+/// Minimum interval between refreshes triggered by a token with an unknown key ID.
 const FETCH_INTERVAL_MIN: Duration = Duration::from_secs(10);
 /// Lower bound for `sasl.oauthbearer.jwks.endpoint.refresh.ms`.
 const REFRESH_INTERVAL_MIN: Duration = Duration::from_secs(1);
@@ -168,7 +168,7 @@ impl KeyServers for KeySetCache {
         if let Some(entry) = entries.iter().find(|entry| entry.source == *source) {
             return lock(&entry.newest).clone();
         }
-        // The setting was changed dynamically. A file is read here once, so that the first
+        // A dynamic config change added this source. Load a file synchronously, so that the first
         // authentication does not fail.
         let first_load = match source {
             SigningKeys::File(_) => FirstLoad::Blocking,

@@ -116,7 +116,7 @@ fn keys_are_fetched_from_url_and_errors_are_reported() {
 }
 
 #[test]
-fn listeners_with_one_url_and_different_settings_do_not_evict_each_other() {
+fn key_sets_with_same_url_but_different_settings_are_cached_separately() {
     let (url, server_thread) = start_server(vec![("200 OK", KEYS.to_owned()); 2]);
     let fetched = KeySetCache::default();
     let sources = [80_000, 90_000].map(|refresh| {
@@ -138,7 +138,7 @@ fn listeners_with_one_url_and_different_settings_do_not_evict_each_other() {
 }
 
 #[test]
-fn file_keys_are_loaded_on_first_use_and_refreshed_in_the_background() {
+fn key_file_is_cached_with_background_refresh() {
     let file = tempfile::NamedTempFile::new().expect("a file");
     std::fs::write(file.path(), KEYS).expect("written");
     let source = settings::SigningKeys::File(file.path().to_owned());

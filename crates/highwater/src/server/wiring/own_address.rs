@@ -1,4 +1,4 @@
-//! Checks that the listener and bootstrap addresses that must be local belong to this machine.
+//! Checks that listener and bootstrap addresses belong to this machine where that is required.
 
 use std::io::ErrorKind;
 use std::net::{IpAddr, SocketAddr, ToSocketAddrs, UdpSocket};

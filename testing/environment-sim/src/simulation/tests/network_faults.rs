@@ -92,7 +92,7 @@ fn connections_share_a_limited_bandwidth() {
 }
 
 #[test]
-fn first_connection_waits_for_name_lookup_and_fails_with_it() {
+fn first_connection_requires_successful_name_lookup() {
     let with_name_server = |fails| {
         completions(u64::MAX, &[100], |simulation, _, client| {
             let delay = 2 * SECOND;
@@ -104,7 +104,7 @@ fn first_connection_waits_for_name_lookup_and_fails_with_it() {
 }
 
 #[test]
-fn blocking_connections_affects_only_those_opened_by_one_side() {
+fn blocking_outgoing_connections_does_not_affect_incoming_ones() {
     let outgoing = completions(u64::MAX, &[100], |simulation, register, client| {
         simulation.block_connections(client, register);
     });
@@ -115,7 +115,7 @@ fn blocking_connections_affects_only_those_opened_by_one_side() {
 }
 
 #[test]
-fn silenced_connection_times_out_and_its_replacement_works() {
+fn client_reconnects_after_silent_connection_times_out() {
     let run = |after: Duration| {
         count_outcomes(NetworkSettings::default(), |simulation, register, _| {
             simulation.run_for(SECOND / 10);

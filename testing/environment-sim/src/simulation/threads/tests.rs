@@ -110,7 +110,7 @@ fn disk_latency_delays_only_calling_thread_and_its_outputs() {
 }
 
 #[test]
-fn blocked_controller_handles_no_event() {
+fn controller_handles_no_events_while_blocked_on_disk() {
     let (_, _, node) = start(CONTROLLER, LATENCY);
     for job in [DEFERRED, FLUSH, JOB, SECOND_JOB, AFTER_TICK] {
         assert_eq!(completed(&node, job), Some(5), "{job:?}");
@@ -129,7 +129,7 @@ fn hung_flushes_complete_when_the_disk_recovers() {
 }
 
 #[test]
-fn crash_discards_the_work_that_waits_for_the_disk() {
+fn crash_discards_pending_disk_work() {
     let (mut simulation, process, node) = start("broker", DiskLatency::HUNG);
     simulation.crash(process, Crash::Process);
     simulation.set_disk_latency(process, DiskLatency::default());

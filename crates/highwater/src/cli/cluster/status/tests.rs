@@ -82,7 +82,7 @@ fn assert_findings(status: &ClusterStatus, verdict: Verdict, prefixes: &[&str]) 
 }
 
 #[test]
-fn each_silent_voter_lowers_the_tolerated_failures() {
+fn each_unresponsive_voter_reduces_failure_tolerance() {
     let with = |ages: &[i64]| status([Ok(report(Ok(quorum(ages))))]);
     assert_findings(&with(&[0, 500, 3000]), Verdict::Healthy, &[]);
     let one = with(&[0, 500, 3001]);
@@ -109,7 +109,7 @@ fn voter_that_fetches_but_stays_behind_is_lagging() {
 }
 
 #[test]
-fn missing_controller_is_reported_instead_of_arbitrary_broker() {
+fn cluster_without_active_controller_is_reported() {
     for error in [rejected(ErrorCode::NotLeaderOrFollower), timeout()] {
         let status = status([Ok(report(Err(error))), Ok(report(Err(timeout())))]);
         assert_findings(&status, Verdict::Unhealthy, &["no controller is active"]);
@@ -118,7 +118,7 @@ fn missing_controller_is_reported_instead_of_arbitrary_broker() {
 }
 
 #[test]
-fn newest_quorum_epoch_is_used_and_disconnected_broker_is_reported() {
+fn conflicting_quorum_reports_are_resolved_by_highest_epoch() {
     let mut newer = quorum(&[9000, 0, 0]);
     (newer.leader, newer.epoch) = (2, 6);
     let status = status([
@@ -153,7 +153,7 @@ fn denied_queries_make_the_health_unknown() {
 }
 
 #[test]
-fn unsupported_checks_are_listed_and_do_not_fail() {
+fn unsupported_checks_do_not_make_cluster_unhealthy() {
     let unsupported = ClientError::Unsupported {
         context: "DescribeQuorum".to_owned(),
         address: "h:9092".to_owned(),
@@ -222,7 +222,7 @@ fn directory_and_replica_problems_are_listed_up_to_limit() {
 }
 
 #[test]
-fn broker_fenced_according_to_another_broker_is_reported() {
+fn broker_is_reported_as_fenced_if_any_broker_says_so() {
     let current = BrokerReport {
         fenced: vec![4],
         ..healthy()
