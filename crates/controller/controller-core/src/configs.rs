@@ -390,7 +390,7 @@ fn check_values(
 }
 
 fn changed_records(resource: &ConfigResource, current: &Config, values: &NewValues) -> Vec<Record> {
-    // Brokers reload files such as key stores even if the value is unchanged.
+    // Write unchanged broker values too, because that makes brokers reload files like key stores.
     let write_unchanged = resource.resource_type == ConfigResourceType::BROKER;
     let differs = |key: &str, value: &Option<String>| {
         current.get(key).map(|value| &**value) != value.as_deref()

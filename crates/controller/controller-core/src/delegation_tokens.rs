@@ -142,7 +142,7 @@ fn set_expiry(
     Decision::atomic(vec![changed.into()], Ok(expiry_ms))
 }
 
-/// Renews a token for `period_ms`, at most for the configured expiry time. The outcome is the new
+/// Renews a token for `period_ms`, capped at the configured expiry time. The outcome is the new
 /// expiry timestamp.
 pub fn decide_renew_delegation_token(
     cluster: Cluster<'_>,

@@ -34,8 +34,8 @@ pub fn supported_features() -> BTreeMap<Arc<str>, FeatureRange> {
         .collect()
 }
 
-/// Returns a new cluster's feature levels, `metadata.version` first. These are the levels chosen
-/// when the log directories were formatted, limited to the supported ranges, or else the latest.
+/// Returns a new cluster's feature levels, starting with `metadata.version`. Uses the levels from
+/// `kafka-storage.sh format`, clamped to the supported ranges, or the latest if there are none.
 fn initial_levels(settings: &ClusterSettings) -> Vec<(&str, i16)> {
     let formatted = &settings.formatted_features;
     let Some(&metadata_version) = formatted.get(METADATA_VERSION) else {

@@ -106,8 +106,9 @@ impl<'a> DecisionContext<'a> {
         }
     }
 
-    /// Returns which brokers cannot reach each other. A report counts as confirmed once it has
-    /// lasted one session timeout, or less if the leader would otherwise shrink the ISR first.
+    /// Returns which brokers cannot reach each other. A report is confirmed after one session
+    /// timeout or a third of `replica.lag.time.max.ms`, whichever is shorter, so that the
+    /// controller acts before the leader shrinks the ISR.
     pub(crate) fn connectivity(&self) -> Connectivity {
         let session = self.sessions.timeout();
         let window = self
@@ -307,7 +308,8 @@ impl<R: Decide> RequestJob<R> {
         Some(QuotaCharge { client, count })
     }
 
-    /// Checks the ACLs as of the decision, so an ACL deleted by an earlier job no longer applies.
+    /// Checks the ACLs when the job is decided, so an ACL deleted by an earlier job no longer
+    /// applies.
     fn is_allowed(&self, access: Access<'_>) -> bool {
         let RequiredPermission::Cluster(operation) = R::REQUIRED_PERMISSION else {
             return true;

@@ -157,8 +157,8 @@ impl Controller {
     }
 
     /// Returns whether a call was made by the controller rather than by a broker that shares its
-    /// listeners. The store's call IDs need no check, because a controller whose store makes calls
-    /// never shares listeners.
+    /// listeners. Calls made by the store are not covered: with such a store, the controller never
+    /// shares listeners.
     #[must_use]
     pub fn owns_call(call: CallId) -> bool {
         call >= CallId(registration::FIRST_CALL)

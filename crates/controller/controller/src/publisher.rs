@@ -48,7 +48,7 @@ impl Publisher {
                     || parked.deadline <= now
                     || self.has_new_high_watermark(parked, fetched)
             }
-            // A leader will be known soon, and an immediate retry would not find it any sooner.
+            // Wait for the election to end. An immediate response would only cause useless retries.
             FetchPlan::Rejected(QuorumError::NotLeader) if fetched.leader.is_none() => {
                 parked.deadline <= now
             }
@@ -56,8 +56,8 @@ impl Publisher {
         }
     }
 
-    /// Returns whether the high watermark has advanced over records that the replica already has,
-    /// without the replica having been told.
+    /// Returns whether the high watermark has advanced since it was last sent to the replica, and
+    /// now covers more of the replica's log.
     fn has_new_high_watermark(&self, parked: &ParkedFetch, fetched: &FetchedLog) -> bool {
         let Some(replica) = parked.request.fetch.request.replica else {
             return false;

@@ -1,11 +1,11 @@
 //! Detects a dead broker before its session expires: its heartbeat connection has closed and its
 //! registered endpoint refuses connections.
 //!
-//! A broker is proven dead only if every probe of a round is refused. The probes are spread over
-//! time so that a listener restart does not count. A broker that is slow, unreachable or responds
-//! at all is left to its session timeout. Without a heartbeat it is still probed for a few more
-//! rounds, because the listener of a dying process can outlive its connections and accept new ones
-//! without responding.
+//! Probes are sent in rounds. A broker is proven dead only if every probe of a round is refused.
+//! The probes are spread over time so that a listener restart is not mistaken for a crash. Any
+//! other result leaves the broker to its session timeout. Unless a heartbeat arrives, a few more
+//! rounds follow, because a dying process may still accept connections after it has closed the
+//! existing ones.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -260,7 +260,7 @@ mod tests {
     }
 
     #[test]
-    fn six_refused_probes_in_50_ms_prove_broker_dead() {
+    fn broker_is_proven_dead_after_six_refused_probes() {
         let mut fixture = Fixture::begin();
         let results: Vec<_> = (0..6)
             .map(|_| fixture.complete_probe(Err(CallError::Refused)))
@@ -285,7 +285,7 @@ mod tests {
     }
 
     #[test]
-    fn next_round_proves_broker_dead_after_probe_timeout() {
+    fn broker_is_proven_dead_in_next_round_after_probe_times_out() {
         let mut fixture = Fixture::begin();
         for _ in 0..5 {
             assert!(!fixture.complete_probe(Err(CallError::Refused)).1);
@@ -302,7 +302,7 @@ mod tests {
     }
 
     #[test]
-    fn restarting_probes_skips_round_backoff() {
+    fn new_probe_request_starts_round_without_backoff() {
         let mut fixture = Fixture::begin();
         assert!(!fixture.complete_probe(Ok(response())).1);
         assert_eq!(fixture.probes.next_deadline(), Instant(0) + ROUND_BACKOFF);

@@ -135,7 +135,7 @@ mod tests {
     }
 
     #[test]
-    fn broker_requests_go_to_controller_and_client_requests_do_not() {
+    fn only_controller_apis_are_routed_to_controller() {
         assert!(
             routing_by_version(&BrokerHeartbeatRequest::default())
                 .iter()

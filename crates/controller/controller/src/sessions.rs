@@ -32,7 +32,7 @@ pub(crate) struct Session {
     /// When the broker first reported that its metadata fetches fail.
     metadata_stalled_since: Option<Instant>,
     yields_to_elr: bool,
-    /// The interval between two heartbeats, as announced or else as observed; zero while unknown.
+    /// The heartbeat interval that the broker reported, or else the measured one. Zero if unknown.
     interval: Duration,
     /// Whether the last heartbeat arrived after the session had expired.
     was_late: bool,
@@ -45,8 +45,8 @@ pub(crate) struct Session {
     shutdown_offset: Option<Offset>,
     /// Whether a fencing job is pending.
     is_fencing_pending: bool,
-    /// Whether the session has expired and this controller has yet to check if it should resign, in
-    /// case another controller can reach the broker.
+    /// Whether the session has expired and the resignation check is still pending. This controller
+    /// may resign so that one that can reach the broker takes over.
     has_expired: bool,
     /// Whether the process is believed to have exited: its shutdown was approved, or its endpoint
     /// refused a connection.
@@ -161,8 +161,8 @@ impl BrokerSessions {
         if session.epoch != epoch {
             *session = Session::new(epoch, now);
         }
-        // A single late heartbeat ends an outage, which must not delay the detection of the next
-        // one.
+        // Exclude the first late heartbeat from the average interval. Otherwise an outage would
+        // lengthen the session and delay the detection of the next outage.
         let is_late = session.expires_at(self.timeout) <= now;
         let ends_outage = !std::mem::replace(&mut session.was_late, is_late) && is_late;
         if session.has_heartbeat && !ends_outage {
@@ -186,9 +186,9 @@ impl BrokerSessions {
         session.connection = Some(connection);
     }
 
-    /// Shortens a broker's first session to a third if two other brokers cannot reach it, because
-    /// it probably failed before this controller became active. A single report could be one broken
-    /// link.
+    /// Cuts a broker's initial session timeout to a third if two other brokers cannot reach it,
+    /// because it probably failed before this controller became active. One report is not enough,
+    /// as it may be caused by a single broken link.
     fn suspect_if_unreachable(&mut self, broker: BrokerId) {
         let reporters = self
             .sessions
@@ -207,7 +207,7 @@ impl BrokerSessions {
         };
         let since = |id| (id, session.unreachable.get(&id).copied().unwrap_or(now));
         session.unreachable = report.unreachable.iter().copied().map(since).collect();
-        // The observed interval includes pauses of the broker, which must not extend its session.
+        // Prefer the reported interval, because broker pauses inflate the measured one.
         session.interval = report.heartbeat_interval.unwrap_or(session.interval);
         let stalled_since = session.metadata_stalled_since.or(Some(now));
         session.metadata_stalled_since = stalled_since.filter(|_| report.is_metadata_stalled);
@@ -217,9 +217,9 @@ impl BrokerSessions {
         }
     }
 
-    /// Returns whether the metadata fetches of `broker` have failed for a whole session while most
-    /// active brokers have newer metadata. If the fetches of most brokers fail, this controller is
-    /// the likely cause.
+    /// Returns whether the metadata fetches of `broker` have failed for a whole session timeout
+    /// while most active brokers have newer metadata. The second condition avoids blaming the
+    /// broker when this controller is at fault.
     pub(crate) fn has_stale_metadata(&self, broker: BrokerId, image: &Image) -> bool {
         let Some(session) = self.sessions.get(&broker) else {
             return false;
@@ -300,7 +300,7 @@ impl BrokerSessions {
         }
     }
 
-    /// Records a refused probe. It counts only if the heartbeat connection has closed too.
+    /// Records a refused probe. It is ignored while the heartbeat connection is open.
     pub(crate) fn on_probe_refused(&mut self, broker: BrokerId, epoch: BrokerEpoch) {
         if let Some(session) = self.sessions.get_mut(&broker)
             && session.epoch == epoch
@@ -479,7 +479,7 @@ mod tests {
     }
 
     #[test]
-    fn long_heartbeat_interval_extends_session_but_outage_does_not() {
+    fn only_regular_heartbeat_intervals_lengthen_session_timeout() {
         let outages = [500, 500, 60_000].repeat(5);
         assert_eq!(session_timeout_after(&outages), Duration::from_secs(3));
         assert!(session_timeout_after(&[5000; 30]) > Duration::from_secs(5));
@@ -515,7 +515,7 @@ mod tests {
     }
 
     #[test]
-    fn shutdown_or_refused_probe_marks_broker_exited_but_disconnect_does_not() {
+    fn broker_counts_as_exited_only_after_shutdown_or_refused_probe() {
         let (begin, connection) = (Instant(0), ConnectionId(1));
         let mut sessions = BrokerSessions::new(Duration::from_secs(3));
         let process = |sessions: &BrokerSessions| sessions.registered_process(BROKER, begin);

@@ -346,7 +346,7 @@ fn registered_broker_is_unfenced_and_leads_new_topic() {
 }
 
 #[test]
-fn metadata_fetch_stops_at_high_watermark_and_wakes_on_commit() {
+fn metadata_fetch_at_high_watermark_waits_for_next_commit() {
     let directory = tempfile::tempdir().expect("a directory");
     let mut fixture = Fixture::start(directory.path(), 0);
     let sequence = fixture.fetch(0, 0);
@@ -387,7 +387,7 @@ fn metadata_fetch_stops_at_high_watermark_and_wakes_on_commit() {
 }
 
 #[test]
-fn expired_session_fences_broker_and_heartbeat_unfences_it() {
+fn broker_with_expired_session_is_fenced_until_next_heartbeat() {
     let directory = tempfile::tempdir().expect("a directory");
     let mut fixture = Fixture::start(directory.path(), 0);
     let epoch = fixture.register(3).broker_epoch;
@@ -431,7 +431,7 @@ fn paused_controller_extends_sessions_before_fencing() {
 }
 
 #[test]
-fn restart_keeps_metadata_and_local_broker_registers_immediately() {
+fn controller_recovers_its_state_after_restart() {
     let directory = tempfile::tempdir().expect("a directory");
     let id = {
         let mut fixture = Fixture::start(directory.path(), 0);

@@ -27,7 +27,7 @@ fn is_broker_active(cluster: &Cluster, broker: BrokerId) -> bool {
 }
 
 #[test]
-fn controller_failover_is_fast_and_keeps_acknowledged_topics() {
+fn acknowledged_topics_survive_controller_failover() {
     let mut cluster = start_cluster(1);
     let active = cluster.active().expect("one");
     cluster.run_until("brokers are in service", ms(2_000), |cluster| {
@@ -61,7 +61,7 @@ fn controller_failover_is_fast_and_keeps_acknowledged_topics() {
 }
 
 #[test]
-fn crashed_broker_is_fenced_immediately_and_hung_broker_after_timeout() {
+fn crashed_broker_is_fenced_sooner_than_hung_broker() {
     let mut cluster = start_cluster(2);
     let [_, crashed, hung] = broker_ids();
     cluster.run_until("brokers are in service", ms(2_000), |cluster| {
@@ -90,7 +90,7 @@ fn crashed_broker_is_fenced_immediately_and_hung_broker_after_timeout() {
 }
 
 #[test]
-fn new_controller_fences_broker_that_crashed_with_its_predecessor() {
+fn new_controller_fences_broker_that_crashed_along_with_old_controller() {
     let mut cluster = start_cluster(3);
     let crashed = broker_ids()[2];
     cluster.run_until("it is in service", ms(2_000), |cluster| {

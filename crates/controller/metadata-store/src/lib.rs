@@ -15,7 +15,7 @@ mod memory;
 mod store;
 mod zookeeper;
 
-// The contract tests name this crate, because another crate includes them too.
+// The contract tests refer to this crate by name, because another crate also compiles them.
 #[cfg(test)]
 extern crate self as metadata_store;
 #[cfg(test)]

@@ -53,8 +53,8 @@ pub enum StoreEvent {
         /// Number of committed records.
         records: usize,
     },
-    /// The outcome of a commit cannot be determined. Its records count only if they are reported as
-    /// [`StoreEvent::Batch`].
+    /// The outcome of a commit cannot be determined. Treat its records as committed only if they
+    /// are reported as [`StoreEvent::Batch`].
     OutcomeUnknown { ticket: Ticket },
     /// A broker's session with the store has started or ended. Only stores that track sessions
     /// report this.

@@ -17,8 +17,8 @@ use crate::{
 #[derive(Clone, Debug)]
 pub(crate) struct Follower {
     pub(crate) leader: BrokerId,
-    /// Whether the follower knows the leader's cluster ID, from BeginQuorumEpoch or because its own
-    /// is committed. A voter does not fetch until then.
+    /// Whether the follower knows the leader's cluster ID, either from BeginQuorumEpoch or because
+    /// its own cluster ID is committed. A voter does not fetch until then.
     pub(crate) knows_cluster_id: bool,
     /// Time of the leader's last response, or the time at which it was discovered.
     last_contact: Instant,
@@ -29,8 +29,8 @@ pub(crate) struct Follower {
     /// Number of failed fetches since the last response.
     failures: u32,
     leader_high_watermark: Option<Offset>,
-    /// The leader's high watermark at first contact, which a member without voting rights must
-    /// reach.
+    /// The leader's high watermark at first contact. A member without voting rights must reach this
+    /// offset to gain them.
     catch_up_until: Option<Offset>,
     download: Option<Download>,
     /// Whether fetching is blocked until the driver has appended to, truncated or replaced the log.

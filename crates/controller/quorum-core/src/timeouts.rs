@@ -18,8 +18,8 @@ pub(crate) const VOTE_DOUBLINGS_MAX: u32 = 3;
 pub(crate) const PRE_VOTE_DOUBLINGS_MAX: u32 = 2;
 /// The election timeout is halved each time that this interval passes without a failed round.
 const BACKOFF_DECAY_INTERVAL: Duration = Duration::from_secs(60);
-/// Upper limit on the measured time to persist state. A longer delay says nothing about the speed
-/// of other nodes' disks.
+/// Cap on the state write time that is used to extend timeouts. A longer write indicates a local
+/// stall rather than slow disks across the quorum.
 const STORE_TIME_MAX: Duration = Duration::from_secs(5);
 
 /// The number of times that the election timeout is currently doubled.
@@ -73,9 +73,9 @@ impl Quorum {
         }
     }
 
-    /// Reports how long this member was blocked persisting its vote or membership. The running
-    /// timeout is extended by that time, plus twice as much for the peer, which persists its state
-    /// next.
+    /// Reports how long this member took to persist its vote or membership. The running timeout is
+    /// extended by three times that duration: once for this write, and twice to allow for the
+    /// peer's write that follows.
     pub fn on_stored(&mut self, store_time: Duration) {
         let by = store_time.min(STORE_TIME_MAX) * 3;
         match &mut self.role {

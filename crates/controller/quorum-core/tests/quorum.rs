@@ -86,7 +86,7 @@ fn single_voter_elects_itself_immediately() {
 }
 
 #[test]
-fn new_quorum_needs_all_voters_and_agrees_on_cluster_id() {
+fn bootstrapping_new_quorum_requires_all_voters() {
     let mut simulation = Simulation::new(3, 2);
     simulation.start(A);
     simulation.start(B);
@@ -294,7 +294,7 @@ fn lagging_follower_catches_up_from_snapshot() {
 }
 
 #[test]
-fn diverging_log_never_counts_towards_commit() {
+fn follower_with_diverging_log_does_not_count_towards_commit() {
     let mut simulation = bootstrapped(3, 10);
     let leader = simulation.leader().expect("a leader");
     simulation.isolate(leader);

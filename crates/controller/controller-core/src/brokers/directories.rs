@@ -69,7 +69,7 @@ pub fn decide_assign_replicas_to_directories(
         });
         if !registration.has_online_directory(directory) {
             withdraw_replica(&mut change, broker);
-            // `LOST_DIRECTORY` only withdraws the replica temporarily; its log is intact.
+            // A replica in `LOST_DIRECTORY` is only temporarily offline; its log is intact.
             if directory != metadata::LOST_DIRECTORY {
                 mark_data_lost(&mut change, broker);
             }

@@ -92,8 +92,8 @@ pub fn decide_heartbeat(
     let is_caught_up = heartbeat.metadata_offset >= broker.registered_at;
     let before = state_of(broker);
     let mut records = Vec::new();
-    // A new directory failure gets a separate decision, because it moves leaderships on which the
-    // other changes depend. Those changes follow with the next heartbeat.
+    // Handle a new directory failure on its own, because it moves leaderships and so affects
+    // fencing and shutdown. Any such state change is decided on the next heartbeat.
     append_directory_failure_records(cluster, broker, &heartbeat.offline_log_dirs, &mut records);
     if !records.is_empty() {
         let outcome = HeartbeatOutcome {

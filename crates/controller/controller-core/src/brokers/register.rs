@@ -23,9 +23,9 @@ pub struct BrokerRegistrationRequest {
     pub features: BTreeMap<Arc<str>, FeatureRange>,
     /// The broker's online log directories.
     pub log_dirs: Vec<DirectoryId>,
-    /// The broker's previous epoch if it is certain to have lost no data, because it shut down
-    /// cleanly or only its process crashed (KIP-966). Otherwise [`BrokerEpoch::NONE`]. `None` if
-    /// the request version lacks the field.
+    /// The broker's previous epoch if no data was lost, that is, after a clean shutdown or a
+    /// process crash without a reboot (KIP-966). Otherwise [`BrokerEpoch::NONE`]. `None` if the
+    /// request version lacks the field.
     pub previous_broker_epoch: Option<BrokerEpoch>,
 }
 
@@ -50,8 +50,8 @@ pub struct RegistrationContext {
     pub epoch: BrokerEpoch,
     /// The status of the process that is currently registered under this ID.
     pub registered: RegisteredProcess,
-    /// Whether the same incarnation also gets the new epoch when it registers again. This is the
-    /// case if epochs identify sessions with the store.
+    /// Whether a process that registers again without restarting also gets the new epoch. True if
+    /// broker epochs are derived from store sessions, as with ZooKeeper.
     pub renews_epoch: bool,
 }
 

@@ -15,9 +15,9 @@ pub struct UnknownBroker(pub BrokerId);
 /// Removes a broker's registration and takes it out of all ISRs.
 ///
 /// The broker keeps its replica assignments, and stays in the ELR because it may hold the last copy
-/// of committed records. An operator can give those up with an unclean election. A broker that
-/// later registers with this ID is assumed to have lost its data, since there is no previous epoch
-/// to compare.
+/// of committed records. An operator who accepts losing them can force an unclean election. A
+/// broker that later registers with this ID is assumed to have lost its data, since there is no
+/// previous epoch to compare.
 pub fn decide_unregister_broker(
     cluster: Cluster<'_>,
     broker: BrokerId,

@@ -154,12 +154,12 @@ impl<'a> PartitionChange<'a> {
         self.policy.min_in_sync_replicas.min(self.replicas.len())
     }
 
-    /// Updates the ELR (KIP-966). Nothing is committed while the ISR is below its minimum size, so
-    /// a replica that leaves it then still has all committed records, unless it loses unflushed
-    /// data.
+    /// Updates the ELR (KIP-966). Nothing is committed while the ISR is below its minimum size. A
+    /// replica that leaves the ISR during that time therefore keeps all committed records, unless
+    /// it loses unflushed data.
     ///
-    /// If the feature was disabled while the ISR was empty, nothing has been committed since. The
-    /// ELR then remains valid until a leader is elected.
+    /// If ELR is disabled while the ISR is empty, the existing ELR remains valid until a leader is
+    /// elected, because nothing can be committed before then.
     fn update_eligible_leaders(&mut self) {
         let is_elr_valid =
             self.cluster.image.eligible_leader_replicas_enabled() || self.before.in_sync.is_empty();

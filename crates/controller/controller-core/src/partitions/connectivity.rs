@@ -17,7 +17,7 @@ use super::change::{PartitionChange, new_leader};
 use crate::decision::Decision;
 use crate::policy::Cluster;
 
-/// The age of a report that a broker is unreachable.
+/// Whether a report that a broker is unreachable has lasted long enough to act on.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Suspicion {
     /// Too recent to act on.
@@ -31,7 +31,7 @@ pub enum Suspicion {
 pub struct Connectivity {
     /// Maps each broker with a recent heartbeat to the brokers that it cannot reach.
     pub reports: BTreeMap<BrokerId, BTreeMap<BrokerId, Suspicion>>,
-    /// Leaders that an ELR member may replace, because the ELR lacks only recent records.
+    /// Leaders that may be replaced by an ELR member, because it is missing only recent records.
     pub replaceable_by_elr: BTreeSet<BrokerId>,
 }
 
@@ -57,12 +57,13 @@ impl Connectivity {
         links.filter_map(|(from, to)| self.suspicion(from, to))
     }
 
-    /// Returns whether `broker` would be a transaction coordinator that cannot reach some leaders.
+    /// Returns whether `topic` is the transaction state topic and `broker` has a broken link, in
+    /// either direction, with any live broker.
     pub(super) fn is_disconnected_coordinator(&self, topic: &Topic, broker: BrokerId) -> bool {
         topic.name.as_str() == TRANSACTION_STATE && self.broken_links(broker).next().is_some()
     }
 
-    /// Returns the replicas that may replace the leader if they cannot reach it.
+    /// Returns the replicas that are allowed to take over from an unreachable leader.
     fn candidates<'a>(&self, partition: &'a PartitionRegistration) -> &'a [BrokerId] {
         let leader = partition.leader;
         match partition.in_sync == [leader] && self.replaceable_by_elr.contains(&leader) {
@@ -88,8 +89,8 @@ enum RepairAction {
     MoveCoordinatorTo(BrokerId),
 }
 
-/// Repairs the partitions that depend on `follower` although it cannot reach their leader, and
-/// moves transaction coordinators away from broken links.
+/// Shrinks the ISR or moves the leadership of partitions whose leader `follower` cannot reach. Also
+/// moves transaction coordinators off brokers with broken links.
 pub fn decide_unreachable_leaders(
     cluster: Cluster<'_>,
     connectivity: &Connectivity,
@@ -202,7 +203,7 @@ fn choose_repair_action(
     if are_enough(&partition.in_sync, &reaches_leader) {
         return Some(RepairAction::RemoveFollowers(disconnected));
     }
-    // Replicas outside the ISR can catch up with this leader just as well as with a new one.
+    // Keep the leader if enough replicas can reach it. They can catch up and rejoin the ISR.
     if are_enough(&partition.replicas, &reaches_leader) {
         return None;
     }

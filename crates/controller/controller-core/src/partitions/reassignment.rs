@@ -136,8 +136,8 @@ fn start_reassignment(
     // A reassignment must never trigger an unclean election.
     change.election = Election::Online;
     change.removing_replicas = difference(current, target);
-    // Replicas added by an earlier target stay marked as adding, even if they are now to be
-    // removed, so that cancelling restores the original assignment.
+    // Replicas added by an earlier reassignment stay in `adding_replicas` even if the new target
+    // drops them, so that cancelling restores the original assignment.
     change.adding_replicas.extend(difference(target, current));
     change.adding_replicas.sort_unstable();
     change.replicas = target

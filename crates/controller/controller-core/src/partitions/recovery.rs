@@ -194,7 +194,7 @@ impl Recovery {
             }
             return most_complete_replica(reports, last_leader).filter(|&replica| is_up(replica));
         }
-        // If the last leader has not reported, no other replica is known to have a longer log.
+        // Without the last leader's report, no log is known to be longer than its own. Elect it.
         if self.current_report(cluster, last_leader).is_none() {
             return Some(last_leader);
         }

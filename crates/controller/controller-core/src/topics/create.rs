@@ -16,9 +16,9 @@ use crate::policy::{Cluster, MIN_IN_SYNC_REPLICAS, MIN_IN_SYNC_REPLICAS_DEFAULT}
 /// Maximum number of partitions that one request may create.
 pub const PARTITIONS_PER_REQUEST_MAX: usize = 10_000;
 
-/// Topics with at least this many replicas get their own `min.insync.replicas` if it is not set
-/// anywhere. They then tolerate one broker failure and never acknowledge a record that only one
-/// broker has.
+/// Replication factor from which a new topic defaults to `min.insync.replicas=2`, unless the
+/// setting is configured elsewhere. Such a topic tolerates one broker failure and never
+/// acknowledges a record that only one broker has.
 const SAFE_MIN_ISR_REPLICATION_FACTOR: usize = 3;
 const SAFE_MIN_ISR: &str = "2";
 

@@ -1,9 +1,9 @@
 //! Replica placement: round-robin over racks, and over the brokers within each rack.
 //!
-//! Each partition starts one rack after the previous partition. A rack supplies its brokers in
-//! rotation, unfenced ones before fenced ones. The rotation advances after every rack has supplied
-//! a leader, which spreads leadership evenly within a rack. Followers are shifted further for each
-//! partition of such a round, so that those partitions do not all share the same brokers.
+//! Successive partitions take their leader from successive racks. Within a rack, brokers are used
+//! in rotation, unfenced ones first. The rotation advances once every rack has supplied a leader,
+//! which spreads leadership evenly. Between advances, each partition picks its followers at a
+//! different position in the rotation, so that the partitions do not all share the same brokers.
 //!
 //! The first replica is the leader and therefore always unfenced. The same seed yields the same
 //! placement.

@@ -70,7 +70,7 @@ fn plugin_settings_are_stored() {
 }
 
 #[test]
-fn invalid_value_is_reported_before_broker_level_min_isr() {
+fn invalid_config_error_takes_precedence_over_min_isr_error() {
     let mut simulation = Simulation::with_brokers(1);
     let alteration = ConfigAlteration {
         resource: ConfigResource::broker(types::BrokerId(1)),

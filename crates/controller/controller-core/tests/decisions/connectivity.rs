@@ -53,7 +53,7 @@ fn leadership_moves_only_if_isr_would_fall_below_minimum() {
 }
 
 #[test]
-fn partition_is_unchanged_unless_transfer_would_help() {
+fn leader_is_kept_if_moving_leadership_would_not_help() {
     let mut unconfirmed = connectivity(&[1, 2, 3], &[(2, 1)]);
     unconfirmed
         .reports
@@ -71,7 +71,7 @@ fn partition_is_unchanged_unless_transfer_would_help() {
 }
 
 #[test]
-fn new_leader_comes_from_isr_and_old_leader_joins_elr() {
+fn unreachable_leader_is_replaced_by_isr_member() {
     let mut simulation = Simulation::with_brokers(3);
     simulation.create_topic("t", &[1, 3, 2], 2);
     simulation.alter_isr("t", &[1, 2]);

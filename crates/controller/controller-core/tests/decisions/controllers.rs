@@ -31,7 +31,7 @@ fn unregister(
 }
 
 #[test]
-fn only_standby_can_be_unregistered_at_supported_metadata_version() {
+fn unregister_rejects_active_controller_and_old_metadata_version() {
     let mut simulation = Simulation::fresh();
     for controller in [1, 2] {
         let request = ControllerRegistrationRequest {

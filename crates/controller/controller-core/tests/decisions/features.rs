@@ -35,7 +35,7 @@ fn update(
 }
 
 #[test]
-fn new_cluster_starts_at_formatted_feature_levels() {
+fn new_cluster_uses_feature_levels_from_storage_format() {
     for (formatted, expected) in [
         (
             &[][..],
@@ -72,7 +72,7 @@ fn new_cluster_starts_at_formatted_feature_levels() {
 }
 
 #[test]
-fn new_cluster_has_formatted_scram_users() {
+fn new_cluster_has_scram_users_from_storage_format() {
     let alice = UserScramCredentialRecord {
         name: "alice".into(),
         mechanism: 2,
@@ -89,7 +89,7 @@ fn new_cluster_has_formatted_scram_users() {
 }
 
 #[test]
-fn lossy_downgrade_is_rejected_even_if_unsafe() {
+fn lossy_downgrade_is_rejected_even_with_unsafe_flag() {
     for upgrade_type in [UpgradeType::SafeDowngrade, UpgradeType::UnsafeDowngrade] {
         let mut simulation = Simulation::formatted(&[("metadata.version", 30)]);
         let rejected = update(&mut simulation, &[("metadata.version", 29)], upgrade_type);

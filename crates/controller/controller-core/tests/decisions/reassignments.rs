@@ -34,7 +34,7 @@ fn assignment(simulation: &Simulation) -> String {
 }
 
 #[test]
-fn reassignment_adds_then_removes_replicas_and_moves_leader() {
+fn reassignment_removes_old_replicas_after_new_ones_catch_up() {
     let mut simulation = Simulation::with_brokers(5);
     simulation.create_topic("t", &[1, 2, 3], 1);
     reassign(&mut simulation, Some(&[4, 5, 3])).expect("begun");
@@ -102,7 +102,7 @@ fn reassignment_waits_only_for_added_replicas() {
 }
 
 #[test]
-fn reassignment_waits_for_min_isr_or_for_all_replicas_on_zookeeper() {
+fn reassignment_does_not_complete_with_too_few_in_sync_replicas() {
     let cases = [
         (&[1, 2, 3][..], &[4, 3][..], &[1, 2, 4][..], 1),
         (&[1, 2, 3], &[4, 2, 3], &[1, 4], 2),
@@ -140,7 +140,7 @@ fn reordering_replicas_keeps_current_leader() {
 }
 
 #[test]
-fn cancel_restores_original_replicas_after_target_changes() {
+fn cancelling_modified_reassignment_restores_original_replicas() {
     let mut simulation = Simulation::with_brokers(6);
     simulation.create_topic("t", &[1, 2, 3], 1);
     reassign(&mut simulation, Some(&[4, 5, 3])).expect("begun");

@@ -94,7 +94,7 @@ fn most_complete_log_is_elected_once_all_replicas_report() {
 }
 
 #[test]
-fn timeout_elects_best_replica_that_reported() {
+fn best_reported_log_is_elected_after_timeout() {
     let mut fixture = Fixture::new();
     fixture.report(1, (0, 100));
     fixture.report(3, (0, 200));
@@ -105,7 +105,7 @@ fn timeout_elects_best_replica_that_reported() {
 }
 
 #[test]
-fn timeout_elects_last_leader_if_it_never_reports() {
+fn last_leader_is_elected_after_timeout_if_it_sent_no_report() {
     let mut fixture = Fixture::new();
     fixture.report(2, (0, 200));
     assert_eq!(fixture.leader_at(START + RECOVERY_TIMEOUT), 1);

@@ -7,7 +7,7 @@ use controller_core::{
 use types::BrokerEpoch;
 
 #[test]
-fn broker_id_is_reusable_only_after_session_expiry_or_proven_restart() {
+fn broker_id_in_use_is_rejected_unless_same_broker_restarted() {
     let mut simulation = Simulation::with_brokers(2);
     let same_directory = Some(simulation.epoch(1));
     let other_directory = Some(BrokerEpoch::NONE);

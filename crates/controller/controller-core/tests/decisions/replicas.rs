@@ -46,7 +46,7 @@ fn two_brokers_are_fenced_in_one_decision() {
 }
 
 #[test]
-fn replicas_leaving_below_min_isr_stay_in_elr_until_isr_recovers() {
+fn replicas_removed_below_min_isr_stay_eligible_until_isr_recovers() {
     let mut simulation = Simulation::with_brokers(3);
     simulation.create_topic("t", &[1, 2, 3], 2);
     simulation.alter_isr("t", &[1, 2]);
@@ -103,7 +103,7 @@ fn unclean_restart_removes_replica_from_elr() {
 }
 
 #[test]
-fn new_incarnation_leaves_isr_before_its_registration_record() {
+fn restarted_broker_is_removed_from_isr_before_it_is_registered() {
     let mut simulation = Simulation::with_brokers(3);
     simulation.create_topic("t", &[1, 2, 3], 1);
     let request = simulation.request(1);
@@ -125,7 +125,7 @@ fn new_incarnation_leaves_isr_before_its_registration_record() {
 }
 
 #[test]
-fn same_incarnation_updates_registration_and_stays_in_isr() {
+fn registering_again_without_restart_keeps_broker_in_isr() {
     let mut simulation = Simulation::with_brokers(2);
     simulation.create_topic("t", &[1, 2], 1);
     let mut request = simulation.request(1);
@@ -634,7 +634,7 @@ fn assign_directory(simulation: &mut Simulation, broker: i32, directory: Uuid) {
 }
 
 #[test]
-fn last_replica_leads_again_once_its_directory_is_reported() {
+fn replica_in_lost_directory_is_reelected_once_its_directory_is_known() {
     let mut simulation = Simulation::with_brokers(1);
     let (_, real) = with_two_directories(&mut simulation, 2, &[2, 1], 2);
     simulation.fence(&[1]);
@@ -732,7 +732,7 @@ fn elr_member_is_elected_if_elr_is_disabled_while_isr_is_empty() {
 }
 
 #[test]
-fn without_elr_last_isr_member_stays_and_leads_again() {
+fn last_isr_member_is_reelected_when_elr_is_disabled() {
     let mut simulation = Simulation::with_brokers(2);
     disable_eligible_leaders(&mut simulation);
     simulation.create_topic("t", &[1, 2], 1);

@@ -18,7 +18,7 @@ fn alteration(mechanism: i8, iterations: Option<i32>) -> ScramAlteration {
 }
 
 #[test]
-fn user_listed_twice_gets_error_of_first_failed_change() {
+fn first_error_is_returned_for_user_listed_twice() {
     let mut simulation = Simulation::fresh();
     let mut alter = |alterations: &[ScramAlteration]| {
         let decision = decide_alter_scram_credentials(simulation.cluster(), alterations);

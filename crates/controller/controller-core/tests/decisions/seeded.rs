@@ -74,9 +74,9 @@ impl History {
                 let may_lead = before.in_sync.contains(&after.leader)
                     || before.eligible_leaders.contains(&after.leader);
                 if !may_lead && after.leader_recovery_state == LeaderRecoveryState::Recovering {
-                    // After an unclean election, the new leader's log defines what is committed. A
-                    // broker that lost its data does not count as complete, even if it lost the
-                    // data in the same decision.
+                    // After an unclean election, the new leader's log defines what is committed. If
+                    // the topic disallows such elections, only the last leader may be elected, and
+                    // only if no ISR or ELR member still has all committed records.
                     let holders = self
                         .complete_replicas
                         .get(&key)

@@ -73,7 +73,7 @@ fn topic_creation_writes_topic_config_and_partition_records_in_order() {
 }
 
 #[test]
-fn min_isr_defaults_to_2_only_with_three_replicas_and_no_override() {
+fn min_isr_defaults_to_2_for_three_replicas_unless_configured() {
     let mut simulation = Simulation::with_brokers(3);
     let minimum = |created: Result<controller_core::CreatedTopic, _>| {
         created
@@ -267,7 +267,7 @@ fn placement_spans_all_racks_and_balances_leaders() {
 }
 
 #[test]
-fn fenced_brokers_get_replicas_last_and_never_lead() {
+fn fenced_brokers_are_used_only_as_last_resort_followers() {
     let mut simulation = Simulation::with_brokers(4);
     simulation.fence(&[1, 2]);
     let two = new_topic(&mut simulation, "two", 8, 2);
@@ -386,7 +386,7 @@ fn alter_config(
 }
 
 #[test]
-fn incremental_alter_sets_deletes_appends_and_subtracts() {
+fn incremental_alter_configs_supports_all_four_operations() {
     let mut simulation = Simulation::with_brokers(1);
     simulation.create_topic("t", &[1], 1);
     let topic = ConfigResource::topic("t");
@@ -502,7 +502,7 @@ fn alter_configs_replaces_whole_configuration() {
 }
 
 #[test]
-fn min_isr_changes_are_restricted_and_update_elr() {
+fn min_isr_changes_keep_elr_safe() {
     let mut simulation = Simulation::with_brokers(3);
     let key = "min.insync.replicas";
     let one = set_config(&mut simulation, ConfigResource::broker(id(1)), key, "2");

@@ -47,7 +47,7 @@ pub(super) fn handle(state: &mut State, incoming: IncomingRequest<'_>) -> Reply 
     }
     let image = state.image();
     let supported = supported_features();
-    // Clients reject the range 0 to 0, and before version 4 they fail on a minimum level of 0.
+    // Omit feature ranges that clients reject: 0 to 0, and before version 4 any that starts at 0.
     let allows_level_zero = to.version >= 4;
     let supported = supported
         .iter()

@@ -132,8 +132,8 @@ fn build_registration_context(
     match context.store.session_epoch(request.id) {
         SessionEpoch::Offset => {
             let sessions = context.sessions;
-            // A broker on the controller's own node shares its process, so its previous incarnation
-            // has exited. Another process with the same ID would have different directories.
+            // The broker on this node runs in the controller's process, so its previous incarnation
+            // has exited. The log directories distinguish it from another process with its ID.
             let is_local = request.id == context.node_id
                 && !sessions.has_heartbeat(request.id)
                 && existing.is_some_and(|existing| {

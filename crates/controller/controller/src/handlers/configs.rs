@@ -261,7 +261,7 @@ impl Decide for UpdateFeaturesRequest {
         }
         match decide_update_features(context.cluster(), &updates, self.validate_only) {
             Ok(decision) => {
-                // From version 2 on the results are left out: all or nothing is changed.
+                // Version 2 and later omit the per-feature results, because the update is atomic.
                 let results = self.feature_updates.iter().filter(|_| version < 2);
                 let results = results.map(|update| UpdatableFeatureResult {
                     feature: update.feature.clone(),

@@ -43,8 +43,8 @@ impl ToErrorCode for DelegationTokenError {
     }
 }
 
-/// Queues a token request if the client authenticated by something other than a token. For a
-/// forwarded request, the broker has already checked the connection.
+/// Queues a token request if the client is authenticated, and did not use a delegation token to
+/// authenticate. For a forwarded request, the broker has already checked this.
 pub(super) fn submit_if_authenticated<R: Decide + 'static>(
     state: &mut State,
     incoming: IncomingRequest<'_>,

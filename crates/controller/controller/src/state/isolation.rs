@@ -1,9 +1,9 @@
 //! Fences brokers whose sessions have expired, unless this controller may itself be isolated.
 //!
-//! When all other brokers go silent at once, a fault at the controller is the more likely cause.
-//! Fencing them would empty every ISR, or give all partitions to this node's broker.
+//! If all other brokers stop sending heartbeats at once, the fault is more likely at the
+//! controller. Fencing them would empty every ISR, or give all partitions to this node's broker.
 //!
-//! A single silent broker is fenced. If a partition is not writable without it, the controller then
+//! If only one broker stops, it is fenced. If that leaves a partition unwritable, the controller
 //! resigns once, because its successor may be able to reach that broker.
 
 use std::time::Duration;
@@ -19,7 +19,7 @@ use crate::settings::ControllerStore;
 
 /// How long a controller stays out of elections after resigning.
 const ELECTION_BACKOFF: Duration = Duration::from_secs(2);
-/// Number of session timeouts for which a controller does not resign a second time.
+/// Minimum time between two resignations, in session timeouts.
 const SESSIONS_BETWEEN_RESIGNATIONS: u32 = 20;
 /// Maximum number of session timeouts for which fencing is postponed while no broker sends
 /// heartbeats.
@@ -31,8 +31,8 @@ const REVIEW_INTERVAL: Duration = Duration::from_millis(500);
 #[derive(Debug, Default)]
 pub(super) struct IsolationState {
     resign_not_before: Instant,
-    /// When to check next whether a partition is unwritable without a broker that sends no
-    /// heartbeats.
+    /// When to next check whether fencing a broker for missed heartbeats has left a partition
+    /// unwritable.
     pub(super) review_at: Option<Instant>,
     /// Whether fencing is postponed until some broker sends a heartbeat.
     pub(super) is_fencing_postponed: bool,
@@ -77,11 +77,11 @@ impl State {
         }
     }
 
-    /// Resigns if a partition is not writable without a broker whose heartbeats do not reach this
-    /// node.
+    /// Resigns if a partition is unwritable because this controller fenced a broker for missed
+    /// heartbeats. Another controller may be able to reach that broker.
     ///
-    /// The successor does not fence that broker again, so a broker that is really down causes only
-    /// one election.
+    /// The successor does not fence it again, so a broker that is really down causes only one
+    /// election.
     pub(super) fn review_silent_brokers(&mut self, now: Now, effects: &mut Effects) {
         if self.isolation.review_at.is_none_or(|at| at > now.instant) {
             return;
@@ -119,7 +119,7 @@ impl State {
 
     fn may_resign(&self, now: Instant) -> bool {
         let has_successor = match &self.store {
-            // A silent broker has a ZooKeeper session, and can become the controller.
+            // Any broker with a ZooKeeper session can become the controller.
             ControllerStore::Zookeeper(_) => true,
             ControllerStore::Embedded(store) => store.voters().len() > 1,
             ControllerStore::Memory(_) => false,
@@ -127,8 +127,8 @@ impl State {
         has_successor && self.isolation.resign_not_before <= now
     }
 
-    /// Returns whether to postpone fencing. Fencing every broker would elect no leader and only
-    /// make the metrics report the outage, so it is not urgent.
+    /// Returns whether to postpone fencing. If no broker is reachable, fencing cannot move any
+    /// leadership. It would only make the outage visible in the metrics, so it can wait.
     fn should_postpone_fencing(&self, gap: HeartbeatGap, now: Instant) -> bool {
         let limit = self.sessions.timeout() * FENCING_DELAY_SESSIONS_MAX;
         !self.image.is_active(self.settings.node_id) && now.since(gap.since) < limit
@@ -140,7 +140,7 @@ impl State {
         };
         let timeout = self.sessions.timeout();
         self.isolation.resign_not_before = now.instant + timeout * SESSIONS_BETWEEN_RESIGNATIONS;
-        // The store ends the term only when the commits in flight have completed.
+        // Resigning waits for in-flight commits. Do not fence any broker in the meantime.
         self.sessions.postpone_fencing(now.instant + timeout);
         self.campaign_at = now.instant + ELECTION_BACKOFF;
         if let Some(store) = self.store.zookeeper() {

@@ -36,7 +36,7 @@ impl State {
             None => Instant::NEVER,
         };
         self.next_token_check = self.token_check_after(now.instant);
-        // A broker that died earlier has no connection whose closing would trigger a probe.
+        // Probe unfenced brokers now. One that is already dead will never trigger a probe itself.
         let brokers = self.image.brokers().values();
         let unfenced: Vec<_> = brokers.filter(|it| !it.fenced).map(|it| it.id).collect();
         if let Some((broker, epoch)) = self.probes.take_dead_leader() {
@@ -179,8 +179,8 @@ impl State {
     }
 
     /// Probes the previous quorum leader when an election starts. If its endpoint refuses
-    /// connections, the next leader fences its broker in the first commit. The refusal that
-    /// triggered the election takes the place of a closed heartbeat connection.
+    /// connections, the next leader fences that node's broker in its first commit. Unlike other
+    /// probes, this one does not wait for a heartbeat connection to close.
     pub(super) fn probe_previous_leader(&mut self, now: Now, leader: Option<BrokerId>) {
         match (self.leader.1, leader) {
             (Some(previous), None) => self.probe_broker(now, previous),

@@ -75,7 +75,7 @@ pub(crate) struct State {
     isolation: IsolationState,
     /// The wake-up time that was last requested.
     requested_wakeup: Instant,
-    /// The time of the latest call. Metrics use it, because a scrape has no clock.
+    /// The time of the latest call into the controller. Used by metrics, which cannot read a clock.
     pub(crate) last_call: Option<Now>,
     /// During shutdown, the deadline for the leadership transfer.
     stop_deadline: Option<Instant>,
@@ -174,8 +174,8 @@ impl State {
         Ok(())
     }
 
-    /// Runs at the start of every call. Elections begin with the first call, because only then is
-    /// there a driver to carry out their effects.
+    /// Runs at the start of every call into the controller. Elections start here rather than at
+    /// construction, when there is no driver yet to perform their I/O.
     fn begin_call(&mut self, now: Now, effects: &mut Effects) {
         self.last_call = Some(now);
         if now.instant.since(self.requested_wakeup) > STALL_THRESHOLD {

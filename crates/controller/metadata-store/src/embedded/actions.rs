@@ -88,16 +88,16 @@ impl Embedded {
                 voters,
                 granting,
             } => {
-                // The vote was made durable before votes were requested. Only a sole voter, or the
-                // first leader of a cluster (which chooses the cluster ID), has unsaved changes
-                // here.
+                // This rarely blocks, because a candidate persists its vote before it requests
+                // votes. Only a sole voter, or a cluster's first leader (which chooses the cluster
+                // ID), has unsaved changes here.
                 self.store_state_blocking()?;
                 let leader = self.settings.node;
                 self.log
                     .append_leader_change(epoch, leader, &voters, &granting, now)?;
                 return Ok(LogChange::Appended);
             }
-            // A fetch is sent only after the epoch and cluster ID that it depends on are durable.
+            // No state needs persisting first: the epoch and cluster ID were durable at fetch time.
             Action::AppendFetched => return self.append_fetched(now),
             Action::Truncate(to) => {
                 self.log.truncate(to, now)?;

@@ -231,8 +231,8 @@ impl Embedded {
         let mut election = election.unwrap_or_default();
         let log_epoch = quorum_core::LogView::end(&log).epoch;
         if election.epoch < log_epoch {
-            // The log has a newer epoch than the state file, so the file was lost. That epoch has
-            // already had a leader.
+            // The log has a newer epoch than the state file, so the file was lost. Resume at the
+            // log's epoch. Forgetting the vote is safe, as that epoch has already had a leader.
             election = ElectionState {
                 epoch: log_epoch,
                 leader: None,
@@ -377,8 +377,8 @@ fn recover_membership(
     election: &ElectionState,
     log: &MetadataLog,
 ) -> Result<Membership, EmbeddedError> {
-    // A directory created by Kafka has no `voter-state` file. Its contents show whether the node
-    // still remembers its votes.
+    // A directory created by Kafka has no `voter-state` file. The node may vote if it has a log or
+    // a stored vote, because either shows that the directory was not wiped.
     let has_state = !log.is_blank() || election.voted.is_some();
     let mut membership = stored.unwrap_or(Membership {
         has_voting_rights: has_state,

@@ -40,7 +40,7 @@ impl Embedded {
         {
             match self.log.read(from, until, fetch.bytes_max) {
                 Ok(read) => records = read,
-                // Respond without records. A later fetch gets the snapshot that replaces them.
+                // Respond without records. Scrubbing will replace them with a snapshot.
                 Err(LogError::Corrupt { .. }) => self.scrubbing.request_pass(),
                 Err(error) => self.fail(&error, effects),
             }

@@ -150,8 +150,8 @@ impl Embedded {
         }
     }
 
-    /// Returns whether election timeouts are suspended. They are while this member's requests are
-    /// held back for a disk write, because no response can arrive until the write completes.
+    /// Returns whether election timeouts are suspended. This is the case while a non-leader writes
+    /// its state: its requests are held back until then, so it cannot expect any response.
     pub(super) fn suspends_timeouts(&self) -> bool {
         self.state_writer.in_flight.is_some() && self.quorum.state() != State::Leader
     }

@@ -100,7 +100,7 @@ fn commit_outcomes_match_log_under_fault_injection() {
 }
 
 #[test]
-fn restarted_member_loses_leadership_and_receives_whole_log() {
+fn restarted_leader_rejoins_as_standby_with_full_log() {
     let mut cluster = MemoryCluster::new(2, MemoryFaults::default(), 3);
     for instance in 0..2 {
         cluster.campaign(instance);

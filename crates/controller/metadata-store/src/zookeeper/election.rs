@@ -69,8 +69,8 @@ impl Zookeeper {
                 // cluster, even briefly.
                 self.register(now, effects);
             }
-            // A running broker keeps serving. Restoring the ensemble ends this session, and the
-            // next one checks again.
+            // Do not stop a running broker. Restoring ZooKeeper from a backup ends this session,
+            // and the cluster ID is checked again in the next session.
             (Err(reason), _) if self.cluster_id.is_some() && !self.is_registered => {
                 tracing::error!(
                     "/cluster/id in ZooKeeper cannot be used: {reason}. No controller can be \
@@ -332,7 +332,7 @@ impl Zookeeper {
                 };
                 self.on_elected(now, term, effects);
             }
-            // `/highwater/commit` is the only znode in this write that was not read beforehand.
+            // The missing znode must be `/highwater/commit`, because the others were just read.
             (Err(ZookeeperError::WriteFailed { index, error }), _)
                 if index >= COMMIT_INDEX_MIN && *error == ZookeeperError::NoNode =>
             {

@@ -227,8 +227,8 @@ impl Zookeeper {
         self.fail(reason, effects);
     }
 
-    /// Exits if the conflicting session is still alive after it would have expired had its process
-    /// died.
+    /// Exits if the conflicting session has outlived the deadline, which means that its process is
+    /// still running.
     pub(super) fn check_id_conflict_deadline(&mut self, now: Now, effects: &mut Effects) {
         if self.id_conflict_deadline <= now.instant {
             self.id_conflict_deadline = Instant::NEVER;

@@ -109,8 +109,8 @@ pub(super) struct LeaderState {
     commits: VecDeque<PendingCommit>,
     /// Outcomes of commits that could not be written, waiting to be reported.
     pub(super) failed_commit_events: Vec<StoreEvent>,
-    /// Writes without records, which are sent first. They remove the remains of deleted topics and
-    /// create partitions that a previous controller only assigned.
+    /// Writes that carry no records and are sent before any commit. They remove the znodes of
+    /// deleted topics and create partitions that a previous controller assigned but did not create.
     cleanups: VecDeque<WritePlan>,
     /// See [`WritePlan::incomplete_topic`].
     incomplete_topic: Option<TopicId>,
@@ -433,8 +433,8 @@ impl LeaderState {
         None
     }
 
-    /// Reports the outcome of every pending commit. It is unknown if records are in flight, or if
-    /// the next controller will finish the commit.
+    /// Reports the outcome of every pending commit. The outcome is unknown if some of its records
+    /// are in flight, or if the next controller will finish the commit.
     pub(super) fn abort_commits(self, effects: &mut Effects) {
         for commit in self.commits {
             let ticket = commit.ticket;

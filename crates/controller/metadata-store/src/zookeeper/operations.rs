@@ -277,7 +277,7 @@ impl Zookeeper {
         effects: &mut Effects,
     ) {
         if result == Err(ZookeeperError::Disconnected) || result == Err(ZookeeperError::Expired) {
-            // The session event reports the same condition and handles it.
+            // A session event follows, and the disconnect or expiry is handled there.
             return;
         }
         match purpose {

@@ -3,7 +3,7 @@
 use super::*;
 
 #[test]
-fn corrupt_log_is_replaced_by_snapshot_and_survives_restart() {
+fn corrupt_log_is_durably_replaced_by_snapshot() {
     for (is_last, at) in [
         (false, 14),
         (false, 1_000),

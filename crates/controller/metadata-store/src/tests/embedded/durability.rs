@@ -50,7 +50,7 @@ fn no_leader_is_elected_until_required_vote_is_durable() {
 }
 
 #[test]
-fn log_is_retained_and_commits_continue_until_snapshot_is_durable() {
+fn log_is_retained_until_snapshot_is_durable() {
     let mut quorum = TestQuorum::new(1, 8);
     quorum.campaign(0);
     let (_, epoch) = wait_for_leader(&mut quorum);
@@ -82,7 +82,7 @@ fn log_is_retained_and_commits_continue_until_snapshot_is_durable() {
 }
 
 #[test]
-fn handover_lasts_until_held_requests_are_sent() {
+fn resignation_completes_only_after_pending_state_write() {
     let mut quorum = TestQuorum::new(3, 5);
     campaign_all(&mut quorum);
     let leader = loop {

@@ -98,7 +98,7 @@ impl ZookeeperCluster {
 }
 
 #[test]
-fn external_change_is_reported_and_not_overwritten() {
+fn external_acl_change_is_not_overwritten_by_later_commit() {
     let (mut cluster, epoch) = ZookeeperCluster::with_acls(1);
     assert_eq!(allowed_principals(&cluster, 0), ["User:a", "User:b"]);
     cluster.set_orders_acls(&["User:b"]);
@@ -119,7 +119,7 @@ fn external_change_is_reported_and_not_overwritten() {
 }
 
 #[test]
-fn concurrent_external_change_wins_and_commit_can_be_retried() {
+fn commit_that_conflicts_with_external_change_can_be_retried() {
     let (mut cluster, epoch) = ZookeeperCluster::with_acls(2);
     cluster.commit(0, epoch, Ticket(1), vec![acl("User:new")]);
     cluster.set_orders_acls(&["User:b"]);
@@ -161,7 +161,7 @@ fn changes_made_while_disconnected_are_found_on_reconnect() {
 }
 
 #[test]
-fn corrupt_acl_znode_keeps_previous_acls_and_rejects_updates() {
+fn previous_acls_stay_in_effect_when_acl_znode_is_corrupt() {
     let (mut cluster, _) = ZookeeperCluster::with_acls(4);
     cluster.set_znode(ORDERS, r#"{"version":1,"acls":[{"principal":"User:a"}]}"#);
     cluster.advance(Duration::from_secs(1));

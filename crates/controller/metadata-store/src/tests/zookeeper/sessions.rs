@@ -110,7 +110,7 @@ fn node_with_new_disk_waits_for_old_session_to_expire() {
 }
 
 #[test]
-fn zookeeper_outage_ends_leadership_but_not_sessions() {
+fn controller_steps_down_during_zookeeper_outage() {
     let mut test_cluster = ZookeeperCluster::without_faults(3, 9);
     campaign_all(&mut test_cluster);
     let (instance, epoch) = wait_for_leader(&mut test_cluster);

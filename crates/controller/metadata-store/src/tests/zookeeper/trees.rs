@@ -128,7 +128,7 @@ fn tree(cluster: &ZookeeperCluster) -> crate::ZnodeTree {
 }
 
 #[test]
-fn kafka_znodes_are_untouched_before_import_and_loaded_after() {
+fn kafka_znodes_are_loaded_only_after_import() {
     let mut cluster = ZookeeperCluster::without_faults(2, 4);
     create_kafka_znodes(&mut cluster);
     let before = tree(&cluster);
@@ -183,7 +183,7 @@ fn kafka_znodes_are_untouched_before_import_and_loaded_after() {
 }
 
 #[test]
-fn malformed_znode_blocks_election_and_nothing_is_deleted() {
+fn malformed_znode_blocks_election_without_deleting_data() {
     let cases: [(&str, &str); 8] = [
         ("/brokers/topics/orders", "{"),
         ("/brokers/topics/orders", r#"{"version":7}"#),
@@ -228,7 +228,7 @@ fn malformed_znode_blocks_election_and_nothing_is_deleted() {
 }
 
 #[test]
-fn corrupt_epoch_deposes_controller_until_repaired() {
+fn no_controller_is_active_while_epoch_znode_is_corrupt() {
     let mut cluster = ZookeeperCluster::without_faults(2, 4);
     campaign_all(&mut cluster);
     let (first, epoch) = wait_for_controller(&mut cluster, ControllerEpoch(0));

@@ -53,7 +53,7 @@ fn all_metadata_of_real_kafka_cluster_is_imported() {
 }
 
 #[test]
-fn import_only_creates_znodes_and_writes_marker_last() {
+fn import_only_creates_znodes_ending_with_highwater_marker() {
     let mut tree = kafka_tree();
     let before = tree.clone();
     for write in plan_import(&tree).expect("an import plan").writes.concat() {

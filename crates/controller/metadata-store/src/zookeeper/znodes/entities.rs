@@ -256,8 +256,8 @@ fn format_credential(credential: &UserScramCredentialRecord) -> String {
     )
 }
 
-/// Parses a SCRAM credential. Errors never include the text, which would allow an offline attack on
-/// the password.
+/// Parses a SCRAM credential. Errors never include `text`, because leaking it would allow an
+/// offline attack on the password.
 fn read_credential(user: &str, hash: Hash, text: &str) -> ParseResult<UserScramCredentialRecord> {
     let mechanism = Mechanism::Scram(hash);
     let field = |name: &str| {

@@ -267,7 +267,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn secure_access_protects_secrets_and_leaves_consumers_writable() {
+    fn secure_acl_policy_grants_expected_access_per_path() {
         let access = secure_access("/a");
         assert_eq!(
             access.acl_for("/a/brokers/topics/t"),

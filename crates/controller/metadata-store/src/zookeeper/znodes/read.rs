@@ -360,8 +360,8 @@ fn assignment_error(replicas: &[BrokerId]) -> Option<String> {
     }
 }
 
-/// Returns an error message if the leader or an ISR member is not a replica, and so has none of the
-/// records.
+/// Returns an error message if the leader or an ISR member is not in the replica list. Such a
+/// broker has none of the partition's records.
 fn non_replica_error(state: &content::PartitionState, replicas: &[BrokerId]) -> Option<String> {
     let is_non_replica = |id: &BrokerId| !replicas.contains(id);
     let numbers = |ids: &[BrokerId]| {

@@ -10,8 +10,8 @@ use types::{ControllerEpoch, PartitionIndex, TopicId};
 use super::shared::{SharedPlan, SharedZnode, SharedZnodes, affected_subjects};
 use super::{ZnodeCache, content, paths, registrations};
 
-/// A topic with more partitions is first marked for deletion, and then cleaned up in several
-/// writes.
+/// Maximum partition count for deleting a topic in one write. A larger topic is first marked for
+/// deletion and then removed in several writes.
 const ATOMIC_DELETION_PARTITIONS_MAX: usize = 500;
 
 /// Number of new partitions that always fit into one write, even with the longest topic names.
@@ -449,7 +449,7 @@ fn assignment_differs(
 }
 
 /// Returns the deletions for a topic that is marked for deletion: children first, and the marker
-/// last. `known` must include the topic's existing znodes.
+/// last. `existing` must include all of the topic's znodes.
 pub(crate) fn topic_cleanup(topic: &str, existing: &BTreeSet<String>) -> Vec<Write> {
     let roots = [
         paths::topic(topic),

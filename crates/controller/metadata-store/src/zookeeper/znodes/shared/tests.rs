@@ -236,7 +236,7 @@ fn updating_user_znode_preserves_unknown_config_keys() {
 }
 
 #[test]
-fn user_client_quota_creates_and_deletes_parent_znodes() {
+fn parent_znodes_are_created_and_deleted_with_user_client_quota() {
     let quota = |remove| {
         let part = |kind: &str, name: Option<&str>| EntityData {
             entity_type: kind.into(),
