@@ -1,8 +1,8 @@
-//! Captures the audit events of simulated nodes, and describes the requests to compare them with.
+//! Captures the audit events of simulated nodes, and records client requests for comparison.
 //!
 //! A history runs on one thread, so the events are collected in thread-local storage. Events and
-//! requests take their sequence numbers from one counter. That orders them without relying on the
-//! clocks of the nodes, which may be wrong, and without adding anything to the simulation.
+//! requests take their sequence numbers from one counter. This orders them without relying on node
+//! clocks, which may be wrong, and without affecting the simulation.
 
 use std::cell::{Cell, RefCell};
 use std::fmt::Debug;
@@ -110,7 +110,7 @@ impl AuditSubject {
 pub(crate) enum RequestOutcome {
     /// This request changed the metadata.
     Changed,
-    /// The request succeeded, but the metadata may have been in the requested state already.
+    /// The request succeeded, but may have been a no-op.
     Succeeded,
     /// The request failed with an authorization error.
     Denied,

@@ -77,7 +77,7 @@ struct Summary {
     leaderships: Vec<u64>,
     faults: Vec<u64>,
     simulated: Duration,
-    /// The longest write wait of each history with lasting faults, and its seed.
+    /// For each history with lasting faults: the longest write latency, and the seed.
     write_waits: Vec<(Duration, u64)>,
     counters: BTreeMap<&'static str, u64>,
     failures: Vec<(u64, Vec<String>)>,
@@ -240,8 +240,7 @@ fn print_digests(options: &Options, count: u64) {
     }
 }
 
-/// A run that lasts at least this long fails unless it covers every fault class and recovery
-/// branch.
+/// Runs of at least this duration must cover every fault class and recovery branch, or they fail.
 const FULL_COVERAGE_DURATION: Duration = Duration::from_secs(600);
 
 fn median(numbers: &mut [u64]) -> u64 {

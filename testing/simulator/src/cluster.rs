@@ -272,8 +272,8 @@ impl Cluster {
         cluster
     }
 
-    /// Makes the in-memory store depose the active controller. Returns false if the cluster uses
-    /// another store.
+    /// Makes the in-memory store revoke the active controller's leadership. Returns false if the
+    /// cluster uses another store.
     pub fn depose_controller(&self) -> bool {
         let store = self.members.iter().find_map(|it| it.memory_store.as_ref());
         if let Some(store) = store {

@@ -10,8 +10,7 @@ use protocol::messages::api_versions::ApiVersionsRequest;
 use protocol::{ApiKey, decode_request_header, decode_response, encode_response};
 use types::Now;
 
-/// The highest versions that Kafka 4.0 supports, for each API in which this release supports newer
-/// versions.
+/// The maximum API versions of Kafka 4.0. Lists only the APIs that have gained versions since.
 const MAX_VERSIONS: [(ApiKey, i16); 5] = [
     (ApiKey::Fetch, 17),
     (ApiKey::ListOffsets, 10),

@@ -22,7 +22,7 @@ use crate::clients::{CLIENT_PRINCIPAL, PROTECTED_TOPIC};
 /// The principal of both clients and nodes in plans without authentication.
 const ANONYMOUS: &str = "User:ANONYMOUS";
 
-/// The APIs that clients use on the guarded topic. Everything else in a history is permitted.
+/// The APIs that clients call on the ACL-protected topic. No other request should be denied.
 const DENIABLE_APIS: [ApiKey; 4] = [
     ApiKey::Produce,
     ApiKey::Metadata,
@@ -97,13 +97,13 @@ impl AuditChecker {
         violations
     }
 
-    /// Returns whether the plan expects that a client may be denied the request in this event.
+    /// Returns whether the denial in this event is expected under the plan.
     fn may_be_denied(&self, event: &AuditEvent) -> bool {
         let is_deniable = |api: &ApiKey| api.name() == event.field("request");
         let is_for_guarded_topic =
             event.field("resource") == Resource::topic(PROTECTED_TOPIC).to_string();
-        // Without authentication, nodes are not super users. A controller that has not loaded the
-        // ACLs yet denies them, regardless of `allow.everyone.if.no.acl.found`.
+        // Without authentication, nodes are not super users, so a controller denies their requests
+        // until it has loaded the ACLs, even with `allow.everyone.if.no.acl.found`.
         let lacked_acls = self.client_principal == ANONYMOUS
             && event.field("resource") == Resource::CLUSTER.to_string()
             && event
@@ -182,8 +182,9 @@ fn missing_events(events: &[&AuditEvent], requests: &[AuditedRequest]) -> Vec<St
     violations
 }
 
-/// Returns a violation for each logged change that no permitted request can explain. A topic ID is
-/// created and deleted only once, so a repeated event must come from a rejected request.
+/// Returns a violation for each logged change whose matching requests were all denied or sent
+/// later. Also reports a creation or deletion that is logged twice for the same topic ID, because
+/// only one such request can succeed.
 fn rejected_changes(events: &[&AuditEvent], requests: &[AuditedRequest]) -> Vec<String> {
     let mut topic_changes = BTreeSet::new();
     let mut violations = Vec::new();
@@ -280,7 +281,7 @@ mod tests {
     }
 
     #[test]
-    fn logged_change_is_violation_if_all_requests_were_denied() {
+    fn logging_a_change_for_a_denied_request_is_a_violation() {
         let grow = on_guarded_topic(ApiKey::CreatePartitions, Some("create_partitions"));
         let events = [event(&grow, 2, "denied"), event(&grow, 20, "changed")];
         assert_eq!(violations(&events, &[request(&grow, 1..3, Denied)]), 1);
@@ -304,7 +305,7 @@ mod tests {
     }
 
     #[test]
-    fn recreated_acl_needs_new_event_unless_controller_failed_over() {
+    fn recreating_an_acl_must_be_logged_again_unless_controller_failed_over() {
         let create = AuditSubject::for_acl(ApiKey::CreateAcls, "create_acl", Acl::ALLOW_WRITE);
         let delete = AuditSubject::for_acl(ApiKey::DeleteAcls, "delete_acl", Acl::ALLOW_WRITE);
         let events = [

@@ -1,5 +1,5 @@
-//! A recreated topic does not inherit the cleaner checkpoint of its predecessor. Compaction would
-//! never compare the keys below that offset, so deleted keys would come back.
+//! A recreated topic does not inherit the deleted topic's cleaner checkpoint. If it did, compaction
+//! would skip the keys below that offset, and deleted keys would reappear.
 
 use std::path::Path;
 
@@ -22,7 +22,7 @@ pub(super) fn cleaner_checkpoint_is_in_the_log(
     for node in &view.nodes {
         let replicas = node.replicas.iter();
         for replica in replicas.filter(|it| it.name.topic.as_str() == RECREATED_COMPACTED_TOPIC) {
-            // The predecessor's entry is removed when the first append creates the directory.
+            // The deleted topic's checkpoint entry remains until the new directory is created.
             if !node
                 .disk
                 .exists(&Path::new("/data").join(replica.name.to_string()))

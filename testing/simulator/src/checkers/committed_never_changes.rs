@@ -19,8 +19,8 @@ pub(super) struct CommittedLog {
     batches: Vec<BatchSummary>,
     /// The offset after the last committed record.
     pub(super) end: i64,
-    /// The leader epoch of the latest unclean election. From then on only leaders are checked,
-    /// because followers may still have the previously committed batches.
+    /// The leader epoch of the latest unclean election. After such an election only leaders are
+    /// checked, because followers may still hold batches that the new leader lacks.
     unclean_since: Option<LeaderEpoch>,
 }
 
@@ -75,11 +75,12 @@ impl CommittedLog {
         u64::try_from(before - self.end).unwrap_or(0)
     }
 
-    /// Returns the offset of the first committed batch that `batches` has replaced. Such a batch
-    /// has a newer epoch than the first entry of `batches` at or after its offset.
+    /// Returns the offset of the first committed batch that is provably absent from the replica's
+    /// log, `batches`.
     ///
-    /// Epochs never decrease within a log, so the replica never had that batch. This holds even if
-    /// compaction has removed the replica's own records at that offset.
+    /// Epochs never decrease within a log. If the replica's next batch at or after that offset has
+    /// an older epoch, the replica never had the committed batch; it cannot merely have been
+    /// compacted away.
     fn first_replaced_offset(&self, batches: &[BatchSummary]) -> Option<i64> {
         let replaced = self.batches.iter().find(|committed| {
             let next = batches.partition_point(|batch| batch.base < committed.base);
@@ -197,8 +198,7 @@ impl CommittedNeverChanges {
                     continue;
                 }
                 let log = self.logs.entry((topic.id, *partition)).or_default();
-                // If the elected leader fails before the checker observes it, it is now the first
-                // ELR member.
+                // If the elected leader has already failed again, it is the first ELR member.
                 let (epoch, elected) = match registration.leader {
                     BrokerId::NONE => (
                         LeaderEpoch(registration.leader_epoch.0 - 1),

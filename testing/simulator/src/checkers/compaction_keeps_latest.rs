@@ -18,7 +18,7 @@ use super::{ClusterView, NodeView};
 
 /// The name of the compacted topic.
 pub const COMPACTED_TOPIC: &str = "compacted";
-/// The check reads all records, so it runs less often than the others.
+/// Interval between checks. This checker reads all records, so it runs less often than the others.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// All committed records observed in the compacted topic.
@@ -83,7 +83,7 @@ impl CompactionKeepsLatest {
         let Some((_, registration)) = topic.partitions.iter().next() else {
             return;
         };
-        // The checker does not track which keys an unclean election lost.
+        // Skip after an unclean election, since it is unknown which keys were lost.
         if committed.is_unclean(topic.id, partition) {
             return;
         }

@@ -28,8 +28,8 @@ fn find_missing_records(
             log.end
         ));
     }
-    // Batches below the log start offset cannot be read and may differ: a leader that has deleted
-    // them can no longer find the point of divergence.
+    // Ignore batches below the log start offset. They are unreadable and may legitimately diverge,
+    // because a leader cannot detect divergence in records that it has deleted.
     let live = |batch: &&BatchSummary| batch.end > start && batch.base < log.end;
     let differs = log.find_difference(batches.iter().filter(live));
     // A compacted log has gaps.
@@ -38,9 +38,9 @@ fn find_missing_records(
     differs.or_else(|| is_dense.then(|| log.find_gap(&batches, start)).flatten())
 }
 
-/// Returns whether a replica is being rebuilt from scratch and cannot be elected. It may appear in
-/// the ISR until the controller receives the broker's next report, because the leader keeps adding
-/// the replica back while its old log is caught up.
+/// Returns whether a replica is being rebuilt from scratch and is therefore unelectable. Such a
+/// replica can still be listed in the ISR: its old log was caught up, so the leader keeps adding it
+/// back until the controller receives the broker's next report.
 fn is_unelectable_while_copying(
     node: &NodeView<'_>,
     name: &TopicPartition,
@@ -52,9 +52,9 @@ fn is_unelectable_while_copying(
         && is_being_copied(node.disk, &name.to_string())
 }
 
-/// Returns the offset from which a replica must be complete, which is its log start offset. If the
-/// broker is down, uses the highest requested deletion offset, or the first batch that retention
-/// has not deleted.
+/// Returns the offset from which a replica must have every committed record, normally its log start
+/// offset. If the broker is down, this is the first offset on disk for a topic with retention, and
+/// the highest `DeleteRecords` offset for other topics.
 fn required_start_offset(
     node: &NodeView<'_>,
     topic: TopicId,

@@ -42,10 +42,10 @@ impl LastStableOffsetIsMonotonic {
                     .replicas
                     .get(&key)
                     .filter(|it| it.incarnation == current.incarnation);
-                // The offset may decrease together with the high watermark when a replica is
-                // rebuilt. It may also decrease on truncation: the producer snapshot of a clean
-                // shutdown does not record which markers are committed, and truncating a marker
-                // reopens its transaction.
+                // A decrease is allowed if the high watermark also decreased (the replica was
+                // rebuilt) or if the log was truncated. Truncating a marker reopens its
+                // transaction, which may have looked complete after a clean restart because
+                // producer snapshots do not record which markers are committed.
                 let regressed_from = before.filter(|before| {
                     current.last_stable < before.last_stable
                         && current.high_watermark >= before.high_watermark

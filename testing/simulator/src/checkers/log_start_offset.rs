@@ -1,13 +1,13 @@
 //! Invariants of the log start offset:
 //!
-//! - Without retention, it advances only on request.
+//! - Without retention, it advances only through `DeleteRecords`.
 //! - In a non-empty log, it never decreases while the broker is running.
-//! - An acknowledged deletion has reached every ISR member.
+//! - When `DeleteRecords` is acknowledged, every ISR member has applied it.
 //!
 //! As in Kafka, a restarted broker may fall back to the last checkpointed log start offset. Offsets
-//! are therefore compared only within one incarnation, and an acknowledgement covers only replicas
-//! that were running and in sync since before the request. A log that is emptied for a new copy
-//! starts over at zero.
+//! are therefore compared only within one broker incarnation, and the last rule applies only to
+//! replicas that have been running and in sync since before the request. A log that is being
+//! rebuilt from scratch restarts at offset zero.
 
 mod retention;
 
@@ -38,8 +38,8 @@ pub(super) struct LogStartOffsetChecker {
 struct ReplicaState {
     incarnation: Option<IncarnationId>,
     start: i64,
-    /// An empty log adopts the start offset of its next leader, which may not have seen a deletion
-    /// yet.
+    /// Whether the log is empty. Its start offset may then decrease, because it adopts the start
+    /// offset of a new leader that may have missed a deletion.
     is_empty: bool,
     /// When the replica was first observed in the ISR, or `None` if it is not a member.
     in_sync_since: Option<Instant>,

@@ -1,8 +1,7 @@
-//! All in-sync replicas serve the same data to a `read_committed` consumer, and it is the data that
-//! the clients committed.
+//! All in-sync replicas serve `read_committed` consumers exactly the data that clients committed.
 //!
-//! Clients scan every replica ([`Scan`]). This module selects the scans that the guarantee applies
-//! to, and compares the replicas with each other; [`expectations`] checks a single scan.
+//! Clients read each replica in full, which produces a [`Scan`]. This module selects the scans to
+//! check and compares them across replicas; [`expectations`] checks each scan on its own.
 
 mod expectations;
 
@@ -81,8 +80,7 @@ impl ReplicasServeSameData {
 
     fn check_scan(&mut self, scan: &Scan, history: &TableHistory) -> Result<(), String> {
         check_markers(scan)?;
-        // Only one transaction writes to this partition, so no later commit marker can make its
-        // records visible.
+        // This partition has only one transaction, so no later commit can expose aborted records.
         if scan.partition == (TABLE_TOPIC, IDLE_PARTITION) {
             check_aborted_values(scan, history)?;
         }
@@ -96,9 +94,10 @@ impl ReplicasServeSameData {
         Ok(())
     }
 
-    /// Exempts partitions that hit a known limitation (see `docs/guarantees.md`). A replica that
-    /// lost data may be missing a tombstone that has expired elsewhere. The broker relies on its
-    /// clock to detect this, and rebuilds the log only if two other replicas are in sync.
+    /// Exempts partitions affected by a known limitation (see `docs/guarantees.md`): a replica that
+    /// lost data may never receive a tombstone that has expired on the other replicas. The broker
+    /// repairs this by rebuilding the log, but only if its clock is correct and two other replicas
+    /// are in sync.
     fn update_exemptions(&mut self, view: &ClusterView<'_>, image: Option<&Image>) {
         for index in [0, IDLE_PARTITION] {
             let partition = image.and_then(|image| registration(image, (TABLE_TOPIC, index)));

@@ -23,13 +23,13 @@ const ALLOWED_FLUSHES: &[AllowedFlush] = &[
         applies: |call| call.thread == Thread::Control,
         files: &["meta.properties"],
     },
-    // On winning the first election of a cluster, a leader stores the cluster id before any record.
+    // The first leader of a new cluster stores the cluster ID before it writes any record.
     AllowedFlush {
         applies: |call| is_controller(call) && call.trigger == Trigger::Response(Lane::Control),
         files: &["voter-state"],
     },
-    // Startup: a sole voter elects itself, and stores its vote before it opens the epoch. Other
-    // voters change their state only in response to a message.
+    // Startup: a sole voter elects itself and must persist its vote before it starts leading. With
+    // several voters, state changes only in response to a message.
     AllowedFlush {
         applies: |call| is_controller(call) && call.trigger == Trigger::Tick,
         files: &["quorum-state", "voter-state"],
@@ -54,8 +54,7 @@ const ALLOWED_FLUSHES: &[AllowedFlush] = &[
             "-offset-checkpoint",
         ],
     },
-    // A follower marks its log as compacted before it first appends a fetch response with an offset
-    // gap.
+    // A follower marks its log as compacted before its first append that leaves an offset gap.
     AllowedFlush {
         applies: |call| {
             matches!(
@@ -65,12 +64,12 @@ const ALLOWED_FLUSHES: &[AllowedFlush] = &[
         },
         files: &["cleaner-offset-checkpoint"],
     },
-    // Corruption: a corrupt range is recorded when it is found, and removed when it is deleted.
+    // Corruption: the list of corrupt ranges is saved when a range is found or deleted.
     AllowedFlush {
         applies: |_| true,
         files: &["damaged-ranges"],
     },
-    // Corruption: a read rebuilds the malformed transaction index that it needs.
+    // Corruption: a read that finds a malformed transaction index rebuilds it.
     AllowedFlush {
         applies: |call| !is_controller(call),
         files: &[".txnindex"],
@@ -110,8 +109,8 @@ fn find_violation(call: &BlockingFlush) -> Option<String> {
     ))
 }
 
-/// Returns whether `path` is a partition directory that is flushed before the log start offset
-/// checkpoint is written, to make its segment deletions durable.
+/// Returns whether `path` is a partition directory flushed as part of writing the log start offset
+/// checkpoint. Segment deletions must be durable before that checkpoint is written.
 fn is_prerequisite(path: &Path, excepted: &[&Path]) -> bool {
     let suffix = path.to_str().and_then(|path| path.rsplit_once('-'));
     let is_partition = suffix.is_some_and(|(_, index)| index.parse::<u32>().is_ok());

@@ -123,8 +123,8 @@ impl NodeView<'_> {
             self.disk.inspect_changes(&path, |from, bytes| {
                 parse_changed_batches(cached, from, bytes)
             });
-            // Truncation inside a corrupt range keeps the whole range, and the log continues in the
-            // next segment.
+            // Skip truncated batches that are still on disk. Truncating inside a corrupt range
+            // leaves the range in the file and continues the log in a new segment.
             let is_truncated = |(at, summary): &(usize, BatchSummary)| {
                 summary.base >= next
                     && corrupt
@@ -212,7 +212,7 @@ pub(crate) fn is_being_copied(disk: &SimDisk, partition: &str) -> bool {
 /// Reparses a segment that changed from byte `from` onward, and updates its cached batches. Stops
 /// at the first invalid batch.
 fn parse_changed_batches(cached: &mut Vec<(usize, BatchSummary)>, from: usize, bytes: &[u8]) {
-    // Only start positions are compared, so the last batch before the change is parsed again.
+    // The cache has no end positions, so also reparse the batch that precedes the change.
     let keep = cached.partition_point(|(position, _)| *position < from);
     cached.truncate(keep.saturating_sub(1));
     let mut position = match cached.pop() {

@@ -66,12 +66,13 @@ impl Impairments {
     }
 }
 
-/// Checks periods in which the faults do not change.
+/// Checks write latency over periods in which the set of active faults is constant.
 #[derive(Debug, Default)]
 pub(crate) struct WritesResume {
     /// The longest wait in all periods so far.
     pub(crate) longest_wait: Duration,
-    /// The number of times that a partition was checked for long enough to find a violation.
+    /// Number of partition checks whose period exceeded [`WAIT_MAX`]. Shorter periods cannot reveal
+    /// a violation.
     pub(crate) conclusive_checks: u64,
 }
 
@@ -130,7 +131,7 @@ mod tests {
     }
 
     #[test]
-    fn healthy_majority_must_connect_voters_and_replicas() {
+    fn majority_is_healthy_only_if_voters_and_replicas_are_connected() {
         for (voters, impairments, expected) in [
             (Some(3), vec![Node(2)], true),
             (Some(3), vec![Link(2, 3), Link(2, 4)], true),

@@ -13,8 +13,8 @@ use super::wire::encode;
 /// The principal of clients in plans with authentication.
 pub(crate) const CLIENT_PRINCIPAL: &str = "User:client";
 
-/// Prefixes that match all topics except the ACL-protected one. A wildcard would include that
-/// topic, and its permission could then not be revoked.
+/// Prefixes that match every topic except the ACL-protected one. A wildcard ACL would also match
+/// that topic, which would make it impossible to revoke access.
 const TOPIC_PREFIXES: [&str; 5] = ["t", "ledger", "compacted", "re", "__"];
 
 /// An ACL that applies to all hosts.
@@ -29,7 +29,7 @@ pub struct Acl {
 }
 
 impl Acl {
-    /// Allows everyone to write to the guarded topic.
+    /// Allows everyone to write to the ACL-protected topic.
     pub(crate) const ALLOW_WRITE: Self = Self {
         resource_type: ResourceType::Topic,
         name: PROTECTED_TOPIC,

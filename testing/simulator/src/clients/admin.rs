@@ -184,8 +184,7 @@ impl AdminOperation {
         }]
     }
 
-    /// Decodes the response. Success proves that the metadata changed only if the request is not
-    /// idempotent.
+    /// Decodes the response. An idempotent request can succeed without changing the metadata.
     fn decode_outcome(&self, response: Bytes) -> Result<RequestOutcome, Failure> {
         let mut is_change = matches!(
             self,

@@ -20,7 +20,7 @@ const SHORT_TIMEOUT: Duration = Duration::from_millis(500);
 /// The timeout of a Produce request on the broker, and on the client.
 const BROKER_TIMEOUT_MS: i32 = 8_000;
 const CLIENT_TIMEOUT: Duration = Duration::from_millis(8_500);
-/// Longer than the manual recommends, to reduce the number of simulation events.
+/// The reconnect backoff. It is longer than the manual recommends, to keep the simulation fast.
 const RECONNECT_BACKOFF: Duration = Duration::from_millis(100);
 
 /// The time that one write waited for its acknowledgement, including all retries.

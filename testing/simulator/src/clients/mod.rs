@@ -108,8 +108,7 @@ pub(crate) trait Task: Send {
         outcome: Result<Bytes, CallError>,
     ) -> Duration;
 
-    /// Returns whether to stop waiting for the request in flight, which then counts as
-    /// disconnected.
+    /// Returns whether to abandon the request in flight. It is then treated as a disconnect.
     fn abandons_request(&self, _shared: &SharedState) -> bool {
         false
     }
@@ -375,19 +374,19 @@ impl Clients {
         }
     }
 
-    /// Sets the permission state that all brokers have applied, or `None` while a change
-    /// propagates.
+    /// Sets the permission that all brokers have applied. `None` means that a change is
+    /// propagating.
     pub fn set_applied_permission(&self, applied: Option<AppliedPermission>) {
         self.state().shared.permission.applied = applied;
     }
 
-    /// Returns the number of allowed requests for the guarded topic.
+    /// Returns the number of allowed requests for the ACL-protected topic.
     #[must_use]
     pub fn allowed_requests(&self) -> u64 {
         self.state().shared.permission.allowed
     }
 
-    /// Returns the number of denied requests for the guarded topic.
+    /// Returns the number of denied requests for the ACL-protected topic.
     #[must_use]
     pub fn denied_requests(&self) -> u64 {
         self.state().shared.permission.denied

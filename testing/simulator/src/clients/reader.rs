@@ -77,7 +77,7 @@ impl Reader {
 
     fn choose_request(&self, leader: Leader, context: &mut Context<'_>) -> RequestKind {
         match context.random.below(32) {
-            // The end offset is most likely to decrease right after a leader change.
+            // Query the end offset after each leader change, when a regression is most likely.
             _ if self.end_offset_epoch != leader.epoch => RequestKind::End,
             0..4 => RequestKind::End,
             4 => RequestKind::WrongEpoch(leader.epoch + FUTURE_EPOCH_DELTA),
@@ -261,7 +261,7 @@ impl Task for Reader {
     }
 }
 
-/// Reads a partition from its start up to the end offset that the reader queried at the beginning.
+/// Queries a partition's end offset once, and then reads from the start up to that offset.
 pub(super) struct FinalReader {
     name: Arc<str>,
     partition: PartitionKey,

@@ -26,8 +26,7 @@ pub struct Episode {
 /// The lasting faults of a plan. The liveness checker verifies that writes resume during them.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct AvailabilityPlan {
-    /// `queued.max.request.bytes`, if it is not the default. Such plans also have producers of
-    /// large batches.
+    /// An override for `queued.max.request.bytes`. If set, the plan also produces large batches.
     pub request_memory: Option<u64>,
     /// The episodes, in order.
     pub episodes: Vec<Episode>,

@@ -181,8 +181,8 @@ fn stop_and_crash(random: &mut Random) -> FaultSequence {
     ]
 }
 
-/// The new leader is the only ISR member, so its high watermark stays at the last value that it
-/// received as a follower.
+/// Crashes a follower and then the leader. The new leader is alone in the ISR, so its high
+/// watermark cannot advance beyond the value that it had as a follower.
 fn leader_crash_below_min_isr(random: &mut Random) -> FaultSequence {
     let second = random_millis(random, 50, 1_500);
     vec![
@@ -197,8 +197,8 @@ fn leader_crash_below_min_isr(random: &mut Random) -> FaultSequence {
     ]
 }
 
-/// Returns a random fault sequence that has an effect only if each fetch returns a single batch, or
-/// if a producer uses `acks=1`.
+/// Returns a random fault sequence for a rare scenario. These scenarios require single-batch
+/// fetches or an `acks=1` producer, which the caller must add to the plan.
 pub(super) fn random_rare_fault_sequence(
     random: &mut Random,
     controllers: usize,
@@ -228,7 +228,7 @@ fn isr_join_at_stale_high_watermark(random: &mut Random) -> FaultSequence {
             Fault::Slow(Target::Behind, slowdown, down * 8),
         ),
         (all_crash_at, Fault::AllCrash(Crash::Process, down)),
-        // Pause the up-to-date follower, so that it races with the lagging follower to catch up.
+        // Pause the up-to-date follower, so that the lagging follower may catch up first.
         (
             all_crash_at + down + Duration::from_millis(1),
             Fault::Pause(Target::Follower, random_millis(random, 100, 900)),

@@ -8,9 +8,11 @@ use super::plan::{Plan, pick, random_millis};
 const THROTTLED_CLEANER_RATE: &str = "20000";
 
 impl Plan {
-    /// Adds a compacted topic whose segments roll every few seconds. This topic is never corrupted:
-    /// replicas are compacted independently, so a repair would not overwrite the same bytes, and
-    /// the simulator could not tell when it has finished.
+    /// Adds a compacted topic whose segments roll every few seconds.
+    ///
+    /// Corruption is never injected into this topic. The simulator detects a repair when the
+    /// corrupt bytes are overwritten, which may not happen if the replicas were compacted
+    /// differently.
     pub(super) fn add_compaction(&mut self, random: &mut Random) {
         let rate = pick(
             random,
@@ -33,8 +35,8 @@ impl Plan {
         ]));
     }
 
-    /// Enables the recreation of a compacted topic during compaction. This requires a throttled
-    /// cleaner, which pauses between its steps.
+    /// Makes the history delete and recreate a compacted topic during compaction. Applies only if
+    /// the cleaner is throttled, because the recreation must happen between two cleaner steps.
     pub(super) fn add_recreation(&mut self) {
         let throttled = format!("log.cleaner.io.max.bytes.per.second={THROTTLED_CLEANER_RATE}");
         self.recreates_compacted = self.properties.contains(&throttled);

@@ -41,7 +41,7 @@ pub enum TransientDiskFault {
     Full(Duration),
     /// All operations are slow for this duration.
     Slow(Duration),
-    /// For this duration, flushes take longer than `replica.lag.time.max.ms`.
+    /// The disk is very slow for this duration: flushes take longer than `replica.lag.time.max.ms`.
     KeepsNoPace(Duration),
     /// A bit flips in the flushed part of a log.
     BitFlip,

@@ -1,4 +1,4 @@
-//! Partial faults that stay in effect until their `Episode` ends.
+//! Long-lasting faults, which stay in effect until the end of their `Episode` (a group of faults).
 
 use std::num::NonZeroU32;
 use std::time::Duration;
@@ -61,7 +61,7 @@ pub enum LastingFault {
 }
 
 impl LastingFault {
-    /// The first plan edition that includes lasting faults.
+    /// The first version of the plan generator that produces lasting faults.
     pub(crate) const FIRST_EDITION: u32 = 16;
 
     /// The counter names of these faults in the run statistics.

@@ -26,8 +26,8 @@ impl Plan {
         }
     }
 
-    /// Adds faults that control when the leader requests the ISR expansion, so that the data loss
-    /// usually happens while the request is pending.
+    /// Adds precisely timed faults, so that the data loss usually happens while the leader's ISR
+    /// expansion request is in flight.
     pub(super) fn add_stale_expansions(&mut self, random: &mut Random) {
         if !self.allows_follower_data_loss() {
             return;

@@ -28,8 +28,8 @@ pub(super) fn plan_memory_store(
         );
         faults.push((at, Fault::Deposed));
     }
-    // Partial commits stay disabled: the in-memory store would split a commit at points where
-    // neither the quorum nor ZooKeeper does.
+    // Do not inject partial commits: the in-memory store would split commits in ways that cannot
+    // happen with KRaft or ZooKeeper.
     Some(MemoryFaults {
         delay_max: random_millis(random, 1, 60),
         ..MemoryFaults::default()

@@ -70,9 +70,9 @@ impl Plan {
         })
     }
 
-    /// Adds permission changes, half of them shortly after another fault. With a quorum, this also
-    /// enables authentication, because the controllers must trust each other before they have
-    /// loaded any ACLs.
+    /// Adds permission changes, half of them shortly after another fault. With KRaft, this also
+    /// enables authentication, so that controllers can authorize each other as super users before
+    /// they have loaded any ACLs.
     pub(super) fn add_permissions(&mut self, random: &mut Random) {
         if self.zookeeper.is_some() {
             return;
@@ -105,8 +105,8 @@ pub(super) struct PermissionTracker {
     /// The newest metadata position of any controller, and whether the permission is granted at
     /// that position.
     newest: Option<(Position, bool)>,
-    /// The first metadata position observed with the current permission. A broker at an earlier
-    /// position may show the same permission only because it is two changes behind.
+    /// The metadata position at which the current permission was first observed. Brokers must reach
+    /// this position: one that is two changes behind would show the same permission by coincidence.
     changed_at: Option<Position>,
     /// The brokers that have applied the current permission. They remain in the set across
     /// restarts.

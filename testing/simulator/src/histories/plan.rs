@@ -58,9 +58,8 @@ pub struct ProducerPlan {
     pub padding_max: u64,
 }
 
-/// A topic that is written to, deleted and recreated. The deletion is postponed until no delayed
-/// request for the topic can still arrive. A network partition delays a request by less than 20
-/// seconds.
+/// A topic that is written to, deleted and recreated. The deletion waits until all delayed requests
+/// for the topic have arrived; a network partition can delay them by up to 20 seconds.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct RecreatedTopicPlan {
     /// How long the producers write to the topic.
@@ -142,13 +141,13 @@ pub(super) fn pick<T: Copy>(random: &mut Random, choices: &[T]) -> T {
 }
 
 impl Plan {
-    /// Returns the plan of a seed in the newest edition.
+    /// Returns the plan for a seed, using the latest version of the plan generator.
     #[must_use]
     pub fn from_seed(seed: u64) -> Self {
         Self::from_edition(LATEST_EDITION, seed)
     }
 
-    /// Returns the plan of a seed in the given edition, without the additions of later editions.
+    /// Returns the plan for a seed, using version `edition` of the plan generator.
     #[must_use]
     pub fn from_edition(edition: u32, seed: u64) -> Self {
         let random = &mut Random::new(seed);
@@ -215,7 +214,7 @@ impl Plan {
         plan
     }
 
-    /// Returns the base plan (edition 1), which later editions extend.
+    /// Returns the base plan, which later versions of the plan generator extend.
     fn first_edition(seed: u64, random: &mut Random) -> Self {
         let nodes = pick(random, &[3, 3, 3, 4, 5]);
         let controllers = pick(random, if nodes == 5 { &[1, 3, 5] } else { &[1, 3, 3] });
@@ -283,8 +282,8 @@ impl Plan {
 
 /// Features added by later editions.
 impl Plan {
-    /// Adds fault sequences that need special conditions, along with the settings and the producer
-    /// that create those conditions.
+    /// Adds fault sequences for rare scenarios, together with their prerequisites: an `acks=1`
+    /// producer and, in some plans, single-batch fetches.
     fn add_rare_faults(&mut self, random: &mut Random) {
         if random.below(2) == 0 {
             return;
@@ -312,8 +311,8 @@ impl Plan {
         }
     }
 
-    /// Adds disk corruption. Frequent scrubbing finds it within seconds, and frequent flushes
-    /// provide flushed data to corrupt.
+    /// Adds disk corruption faults. Also makes flushes frequent, because only flushed data is
+    /// corrupted, and scrubbing frequent, so that corruption is detected within seconds.
     fn add_corruption(&mut self, random: &mut Random) {
         if self.allows_unclean_election || random.below(4) > 0 {
             return;

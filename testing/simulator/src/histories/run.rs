@@ -123,8 +123,7 @@ pub struct Run {
     disk_copies: BTreeMap<usize, DiskCopy>,
     /// Nodes whose index files are deleted before their next start.
     pending_index_losses: BTreeSet<usize>,
-    /// Deadline for recreating the compacted topic. Until then, the start of its compaction
-    /// triggers the recreation.
+    /// If a compaction starts before this deadline, the compacted topic is deleted and recreated.
     recreate_until: Option<Instant>,
     /// The largest amount by which any node's wall clock has been ahead of the true time.
     max_clock_skew: Duration,
@@ -322,8 +321,8 @@ impl Run {
         }
     }
 
-    /// Cancels the data loss recorded for an injected disk error that never triggered. Such a node
-    /// does not restart, so its replicas must be checked like any others.
+    /// Handles a node that was expected to lose data, but whose injected disk error never
+    /// triggered. It will not restart and register again, so the loss must not stay pending.
     fn cancel_untriggered_data_loss(&mut self, member: usize) {
         let disk = self.cluster.simulation.disk(self.cluster.process(member));
         let current = self.cluster.broker(member).map(|it| it.incarnation());

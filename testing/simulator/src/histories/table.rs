@@ -1,5 +1,5 @@
-//! Plans for the table topic, which combines transactions, compaction and expiring tombstones, and
-//! the faults that could make its replicas differ.
+//! Plans the workload and faults for the `table` topic, a compacted topic with transactional writes
+//! and expiring tombstones. The faults are chosen to make its replicas diverge.
 
 use std::time::Duration;
 
@@ -25,9 +25,10 @@ pub struct TablePlan {
 /// the start of the clients.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum LongTransaction {
-    /// A healthy transaction that commits at this time. The check must leave it open.
+    /// A healthy transaction that commits at this time. The leader must not end it early.
     Healthy(Duration),
-    /// A transaction that aborts at this time and loses its marker. The check must not commit it.
+    /// A transaction that aborts at this time, but whose marker is lost. The leader must not commit
+    /// it.
     Hanging(Duration),
 }
 
@@ -54,8 +55,7 @@ impl Plan {
         if self.allows_unclean_election {
             self.add_lost_marker(&mut table, random);
         } else if self.restricts_brokers && random.below(2) == 0 {
-            // Each leader change restarts the check, so keep the transaction open until after the
-            // faults end.
+            // A leader change resets hanging transaction detection, so commit after all faults.
             let commit_at = self.fault_duration + HANGING_CHECK_DURATION;
             table.long_transaction = Some(LongTransaction::Healthy(commit_at));
         }
@@ -127,8 +127,8 @@ impl Plan {
         }
     }
 
-    /// Remounts a volume while another replica is down. If the broker wrongly reported that it lost
-    /// no data, it would remain eligible for leadership.
+    /// Remounts a volume, losing its unflushed data, while another replica is down. This tests that
+    /// the broker reports the loss; otherwise it would remain eligible for leadership.
     fn add_remount(&mut self, random: &mut Random) {
         let last = self.fault_duration - Duration::from_secs(8);
         let at = random.between(Duration::from_secs(2), last);

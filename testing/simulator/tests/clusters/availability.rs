@@ -46,7 +46,7 @@ fn run_episode_with_pauses(
 }
 
 #[test]
-fn liveness_checker_measures_write_wait_and_skips_fatal_faults() {
+fn liveness_checker_skips_faults_that_leave_no_healthy_majority() {
     let faults = [
         LastingFault::Isolate(Target::Leader, Flow::Both),
         LastingFault::Crash(Target::Follower, Crash::Process),
@@ -99,10 +99,10 @@ fn assert_seed_passes(seed: u64) {
     assert_eq!(outcome.violations, [""; 0], "seed {seed}");
 }
 
-/// After a pause, a follower waited 30 s on a silent connection while another replica's disk was
-/// full.
+/// Regression test: after a pause, a follower waited 30 s on a dead connection while another
+/// replica's disk was full.
 #[test]
-fn paused_follower_replaces_its_silent_connections() {
+fn paused_follower_reconnects_when_its_connections_stop_responding() {
     assert_seed_passes(4028);
 }
 
@@ -117,8 +117,8 @@ fn leader_with_full_disk_steps_down_after_isr_shrinks() {
     assert_eq!(outcome.counters.get("lasting: full disk"), Some(&1));
 }
 
-/// Regression: the new controller waited a full broker session for the leader, on top of the old
-/// controller's ZooKeeper session.
+/// Regression test: failover took two timeouts. After the old controller's ZooKeeper session had
+/// expired, the new controller waited a full broker session timeout before it fenced the leader.
 #[test]
 fn leader_is_replaced_in_time_when_controller_fails_too() {
     assert_seed_passes(1_798_292_186_000_060);
@@ -153,7 +153,7 @@ fn controller_with_hung_disk_and_broken_link_resigns() {
 /// Regression: the third replica was fenced only because it could not reach the controller, which
 /// ran on the leader's node.
 #[test]
-fn leader_with_hung_flush_transfers_leadership_to_last_follower() {
+fn leader_with_hung_flush_hands_over_to_only_remaining_follower() {
     assert_seed_passes(406_292);
 }
 

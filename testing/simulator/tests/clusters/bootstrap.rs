@@ -66,7 +66,7 @@ fn cluster_id(meta: &str) -> Option<&str> {
 }
 
 #[test]
-fn empty_nodes_agree_on_cluster_id_and_persist_it() {
+fn new_nodes_persist_the_same_cluster_id() {
     for seed in 0..20 {
         let mut cluster = new_cluster(seed);
         start_all(&mut cluster);
@@ -102,7 +102,7 @@ fn crashes_during_bootstrap_still_produce_one_cluster_id() {
 }
 
 #[test]
-fn cluster_does_not_bootstrap_until_all_empty_voters_start() {
+fn new_cluster_does_not_bootstrap_until_all_voters_have_started() {
     let mut cluster = new_cluster(1);
     cluster.start(0).expect("the node starts");
     cluster.start(1).expect("the node starts");

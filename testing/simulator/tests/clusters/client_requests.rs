@@ -231,7 +231,7 @@ fn oversized_batches_are_not_starved_by_other_partitions() {
 }
 
 #[test]
-fn fetch_does_not_wait_for_more_bytes_than_its_limits_allow() {
+fn fetch_returns_early_if_min_bytes_exceeds_its_size_limits() {
     let (mut cluster, topic) = start_cluster(1, &[&[1]]);
     for _ in 0..6 {
         produce(&mut cluster, (0, CLIENT_PORT), 0, 20_000);
@@ -387,7 +387,7 @@ fn unknown_topic_takes_precedence_over_invalid_acks() {
 }
 
 #[test]
-fn unsupported_special_timestamp_takes_precedence_over_unknown_topic() {
+fn unsupported_timestamp_error_takes_precedence_over_unknown_topic_error() {
     let (mut cluster, _) = start_cluster(1, &[&[1]]);
     // `MAX_TIMESTAMP` (-3) needs version 7, and no special value is below -6.
     for (version, timestamp) in [(6, -3), (10, -7)] {
@@ -457,7 +457,7 @@ fn invalid_batch_takes_precedence_over_not_leader_error() {
 }
 
 #[test]
-fn failed_fetch_of_known_partition_has_null_aborted_transactions() {
+fn fetch_error_for_existing_partition_returns_null_aborted_transactions() {
     let (mut cluster, topic) = start_cluster(2, &[&[1]]);
     let missing = Uuid([7; 16]);
     for (topic, error, is_null) in [

@@ -60,7 +60,7 @@ fn restored_replica_that_missed_expired_tombstone_is_rebuilt() {
 }
 
 #[test]
-fn replica_reassigned_away_and_back_while_down_is_rebuilt() {
+fn replica_is_rebuilt_if_removed_and_added_back_while_offline() {
     let mut fixture = Fixture::new(&[("delete.retention.ms", "500")]);
     fixture.put("gone", Some("private"));
     fixture.put("kept", Some("1"));
@@ -76,7 +76,7 @@ fn replica_reassigned_away_and_back_while_down_is_rebuilt() {
 }
 
 #[test]
-fn new_replica_starts_over_if_new_leader_has_compacted_more() {
+fn new_replica_is_rebuilt_if_leadership_moves_to_more_compacted_log() {
     let mut fixture = Fixture::with_replicas(&[1, 2], &[("delete.retention.ms", "500")]);
     fixture.restart_with(0, "log.cleaner.enable=false\n");
     fixture.restart_with(FOLLOWER, "replica.fetch.max.bytes=1\n");
@@ -206,7 +206,7 @@ fn returning_follower_keeps_its_log_if_only_two_replicas_exist() {
 }
 
 #[test]
-fn records_deleted_before_switch_to_compaction_stay_deleted() {
+fn deleted_records_do_not_reappear_after_enabling_compaction() {
     let mut fixture = Fixture::new(&[("min.compaction.lag.ms", "600000")]);
     fixture.set_cleanup_policy("delete");
     for key in ["a", "b", "c"] {
@@ -220,7 +220,7 @@ fn records_deleted_before_switch_to_compaction_stay_deleted() {
 }
 
 #[test]
-fn records_purged_from_compacted_topic_are_not_copied_back() {
+fn deleted_records_of_compacted_topic_are_not_restored_from_other_replicas() {
     let mut fixture = Fixture::with_replicas(&[1, 3], &[("min.insync.replicas", "1")]);
     fixture.put("purged", Some("1"));
     fixture.write_filler_records();

@@ -108,7 +108,7 @@ fn rebuilding_followers_keep_old_segments_after_unclean_election() {
 }
 
 #[test]
-fn rebuilding_follower_deletes_old_segments_if_two_replicas_in_sync() {
+fn rebuilding_follower_discards_old_segments_when_two_other_replicas_are_in_sync() {
     let mut fixture = fixture_with_segments(&[1, 2, 3], &[("cleanup.policy", "delete")]);
     assert!(fixture.cluster.stop(FOLLOWER, TIMEOUT));
     remove_segment(&fixture, FOLLOWER, 0);

@@ -42,9 +42,10 @@ fn start_fixture(configs: &[(&str, &str)]) -> Fixture {
     start_fixture_in(Cluster::new(&settings()), &[1, 2, 3], configs)
 }
 
-/// Fills a disk until less than the reserve is free, so that only the metadata log can grow.
+/// Reduces the free space below `highwater.disk.reserve.bytes`, so that only the metadata log can
+/// grow.
 fn fill_disk(fixture: &Fixture, member: usize) {
-    // The reserve is limited to a fraction of the volume.
+    // Add a large file, because the reserved space is capped at a fraction of the volume size.
     fixture.write_file(member, Path::new("/data/ballast"), &vec![0; 6_000_000]);
     fixture.disk(member).set_free_space(90_000);
 }
@@ -86,7 +87,7 @@ fn delay_flushes(fixture: &mut Fixture, member: usize, flush: Duration) {
 }
 
 #[test]
-fn leader_with_full_disk_steps_down_and_rejoins_when_space_is_freed() {
+fn leader_with_full_disk_steps_down_until_space_is_freed() {
     let zookeeper = Cluster::on_zookeeper(&settings(), SimZookeeperSettings::default());
     for cluster in [Cluster::new(&settings()), zookeeper] {
         let mut fixture = start_fixture_in(cluster, &[1, 2, 3], &[NO_FORCED_FLUSH, MIN_ISR_2]);
@@ -127,7 +128,7 @@ fn exceeded_disk_quota_is_treated_as_full_volume() {
 }
 
 #[test]
-fn follower_with_full_disk_leaves_isr_but_still_deletes_records() {
+fn follower_with_full_disk_still_applies_delete_records() {
     let mut fixture = start_fixture(&[NO_FORCED_FLUSH, MIN_ISR_2]);
     fill_disk(&fixture, FOLLOWER);
     assert_writes_resume(&mut fixture, 3);
@@ -181,7 +182,7 @@ fn writes_resume_within_ten_seconds_if_required_flush_hangs() {
 }
 
 #[test]
-fn leader_steps_down_for_hung_background_flush_but_not_slow_one() {
+fn leader_steps_down_only_if_background_flush_hangs() {
     let mut fixture = start_fixture(&[NO_FORCED_FLUSH, MIN_ISR_2]);
     let before = fixture.partition();
     delay_flushes(&mut fixture, LEADER, Duration::from_secs(20));
@@ -197,7 +198,7 @@ fn leader_steps_down_for_hung_background_flush_but_not_slow_one() {
 }
 
 #[test]
-fn slow_leader_stays_leader_if_needed_for_min_isr() {
+fn slow_leader_keeps_leadership_if_min_isr_depends_on_it() {
     let mut fixture = start_fixture(&[("flush.messages", "1"), MIN_ISR_2]);
     fixture.kill(2);
     delay_flushes(&mut fixture, LEADER, Duration::from_millis(3_500));

@@ -60,7 +60,7 @@ fn retention_keeps_running_with_short_check_interval() {
          log.roll.ms=100\n",
     );
     let mut before = 0;
-    // After the first retention pass, some deleted segment is always waiting to be removed.
+    // Retention must keep running while earlier segments are still awaiting removal.
     for _ in 0..3 {
         wait_for_acks(&mut cluster, &workload, 50);
         cluster.simulation.run_for(Duration::from_secs(1));

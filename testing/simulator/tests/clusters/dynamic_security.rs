@@ -200,7 +200,7 @@ fn start_with_inter_broker_sasl(store: Store) -> Cluster {
 }
 
 #[test]
-fn invalid_change_is_rejected_and_valid_change_applies_immediately() {
+fn jaas_config_change_is_applied_only_if_valid() {
     for store in [Store::Kraft, Store::Zookeeper] {
         let cluster = &mut start(store);
         let invalid = plain_login_module("alice").replace(';', "");
@@ -250,7 +250,7 @@ fn deletion_that_leaves_invalid_settings_is_rejected() {
 }
 
 #[test]
-fn other_nodes_can_only_reset_a_brokers_security_settings() {
+fn security_settings_can_be_set_only_through_the_affected_broker() {
     for (store, port) in [
         (Store::Kraft, 9092),
         (Store::Kraft, 9093),
@@ -351,7 +351,7 @@ fn old_encoder_secret_is_needed_for_one_restart_only() {
 }
 
 #[test]
-fn missing_encoder_secret_rejects_new_passwords_but_reads_plaintext() {
+fn setting_a_password_is_rejected_without_encoder_secret() {
     let cluster = &mut start(Store::Zookeeper);
     assert_eq!(set_user(cluster, 1, "alice"), Ok(()));
     store_unvalidated(cluster, &plain_login_module("bob"));
@@ -393,7 +393,7 @@ fn inter_broker_listener_ignores_invalid_stored_settings() {
 }
 
 #[test]
-fn change_that_locks_out_node_user_is_rejected() {
+fn change_that_breaks_inter_broker_authentication_is_rejected() {
     let cluster = &mut start_with_inter_broker_sasl(Store::Kraft);
     let mut set = |jaas: String| send(cluster, 1, &alter_request("2", &[(JAAS, Some(&jaas))]));
     for jaas in [
@@ -446,7 +446,7 @@ fn concurrent_changes_are_validated_together() {
 }
 
 #[test]
-fn broker_with_closed_listener_does_not_lead() {
+fn broker_with_closed_listener_does_not_become_leader() {
     let cluster = &mut start(Store::Zookeeper);
     assert_eq!(set_user(cluster, 1, "alice"), Ok(()));
     restart(cluster, "password.encoder.secret=wrong");

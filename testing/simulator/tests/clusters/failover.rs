@@ -123,7 +123,7 @@ fn killed_broker_is_replaced_once_connections_are_refused() {
 }
 
 #[test]
-fn new_controller_fences_killed_controller_in_first_commit() {
+fn broker_of_killed_controller_is_fenced_right_after_election() {
     for seed in 0..20 {
         let mut fixture = Fixture::start(seed);
         let victim = fixture.active_controller();

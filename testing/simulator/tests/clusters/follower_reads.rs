@@ -27,8 +27,7 @@ fn follower_serves_only_committed_records() {
         let history = fixture.finish();
         assert_eq!(history.violations, [""; 0], "seed {seed}");
         let observed = history.observed;
-        // Summed over all seeds, because there are no redirects if the leaders are in the
-        // consumers' rack.
+        // Sum over all seeds: a seed has no redirects if all leaders are in the consumers' rack.
         redirects += observed.redirects;
         follower_records += observed.follower_records;
     }

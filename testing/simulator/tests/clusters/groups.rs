@@ -74,7 +74,7 @@ fn run_history(nodes: usize, seed: u64, crash: Crash, properties: &str) -> Group
 }
 
 #[test]
-fn process_crash_preserves_offsets_and_exclusive_assignment() {
+fn group_stays_consistent_across_process_crashes() {
     for seed in 0..20 {
         let observed = run_single_node_history(seed, Crash::Process, "");
         assert_eq!(observed.contradictions, [""; 0], "seed {seed}");

@@ -46,8 +46,8 @@ fn sample_seeds_violate_no_invariant() {
     (100..104).for_each(|seed| assert_seed_passes(LATEST_EDITION, seed));
 }
 
-/// A machine crashed twice while no controller was running, and was wrongly treated as having
-/// recovered from the first crash.
+/// Regression test: a machine crashed twice while no controller was running, and was wrongly
+/// treated as having recovered from the first crash.
 #[test]
 fn repeated_machine_crash_without_controller_loses_no_records() {
     assert_seed_passes(1, 1_795_759_335_000_297);
@@ -60,7 +60,7 @@ fn topic_recreated_while_broker_is_down_inherits_no_records() {
     assert_seed_passes(4, 183);
 }
 
-/// A leader with a corrupt log gave up leadership just before the other replicas failed.
+/// Regression test: a leader with a corrupt log stepped down just before the other replicas failed.
 #[test]
 fn corrupt_replica_is_reelected_if_no_other_replica_can_lead() {
     assert_seed_passes(14, 108_627_864_804_072);
@@ -74,8 +74,8 @@ fn corruption_is_repaired_at_any_position() {
     }
 }
 
-/// Two replicas that had lost data were still in the ISR, and the simulator crashed the only
-/// complete replica.
+/// Regression test: two ISR members had lost data, and the simulator crashed the only replica that
+/// still had all records.
 #[test]
 fn machine_crash_after_unreported_disk_loss_loses_no_records() {
     assert_seed_passes(1, 1_795_784_939_001_126);
@@ -103,8 +103,8 @@ fn shutdown_completes_when_controller_is_reelected() {
     assert_seed_passes(1, 8_000_980);
 }
 
-/// The only broker with a complete log crashed before it received its registration response. The
-/// controller then treated it like the replicas that had lost data.
+/// Regression test: the only broker with all records crashed before it received its registration
+/// response. The controller then assumed that it had lost data too.
 #[test]
 fn broker_resends_same_registration_after_lost_response() {
     assert_seed_passes(1, 51_000_319);
@@ -117,8 +117,9 @@ fn checker_handles_unclean_leader_that_fails_immediately() {
     assert_seed_passes(1, 7_000_597);
 }
 
-/// The leader received a metadata update that it had already seen in a response. The update cleared
-/// the next pending ISR change, so the high watermark no longer waited for the joining replica.
+/// Regression test: the leader learned of an ISR change from a response, and then again from the
+/// metadata. The duplicate cleared the next pending ISR change, so the high watermark advanced
+/// without the joining replica.
 #[test]
 fn high_watermark_waits_for_joining_replica_after_metadata_update() {
     assert_seed_passes(4, 60_829);
@@ -136,7 +137,7 @@ fn acked_record_deletion_survives_leader_failure() {
 /// A crash reverted the log start offset to its value before a deletion, but did not restore the
 /// leader epochs.
 #[test]
-fn crash_that_undoes_deletion_also_restores_leader_epochs() {
+fn leader_epochs_match_log_start_offset_reverted_by_crash() {
     assert_seed_passes(5, 50_009);
 }
 
@@ -149,7 +150,8 @@ fn follower_discards_deleted_records_before_joining_isr() {
     }
 }
 
-/// Records written after an unclean election were below a stale high watermark checkpoint.
+/// Regression test: a stale high watermark checkpoint covered new records that were written after
+/// an unclean election.
 #[test]
 fn stale_high_watermark_checkpoint_is_not_used_after_second_crash() {
     assert_seed_passes(4, 41_423);
@@ -169,7 +171,7 @@ fn crash_after_log_reset_does_not_restore_old_leader_epochs() {
     assert_seed_passes(6, 91_026);
 }
 
-/// A log was reset, and a crash then lost the directory entry of its only segment.
+/// Regression test: a crash after a log reset lost the directory entry of the log's only segment.
 #[test]
 fn empty_log_keeps_start_offset_after_crash() {
     assert_seed_passes(6, 310_102);
@@ -188,7 +190,7 @@ fn simulator_recreates_topic_only_after_producers_stop() {
     assert_seed_passes(5, 50_046);
 }
 
-/// A node kept using a disk after a failed flush and flushed it again. Then its machine crashed.
+/// Regression test: a node kept using a disk after a failed flush, and its machine then crashed.
 #[test]
 fn simulator_does_not_crash_machine_after_failed_flush() {
     assert_seed_passes(1, 1_795_823_435_001_872);
@@ -243,8 +245,8 @@ fn broker_marks_log_as_stray_if_reassigned_while_down() {
     assert_seed_passes(7, 401_608);
 }
 
-/// A follower lost all records above a deletion offset. It must adopt the log start offset of its
-/// new leader, which never saw the deletion.
+/// Regression test: a follower lost all records above the `DeleteRecords` offset. It must adopt the
+/// log start offset of its new leader, which never saw the deletion.
 #[test]
 fn empty_follower_adopts_log_start_offset_of_leader() {
     assert_seed_passes(7, 412_181);
@@ -295,8 +297,8 @@ fn refetched_batches_keep_new_leader_epoch_after_crash() {
     assert_seed_passes(7, 411_911);
 }
 
-/// The first of three byte ranges in a segment was overwritten while the last range was already
-/// known to be corrupt.
+/// Regression test: a segment had three corrupt ranges. The first was overwritten after the last
+/// had already been detected.
 #[test]
 fn multiple_corrupt_ranges_in_one_segment_are_repaired() {
     assert_seed_passes(7, 1_795_847_828_001_953);
@@ -315,24 +317,24 @@ fn log_rolls_new_segment_after_truncating_inside_corrupt_range() {
     assert_seed_passes(7, 1_795_847_828_004_689);
 }
 
-/// The disk had no space for the leader epoch checkpoint, which took the log directory of the last
-/// complete replica offline.
+/// Regression test: writing the leader epoch checkpoint failed on a full disk. This took the log
+/// directory offline, and with it the only replica that had all records.
 #[test]
 fn full_disk_during_flush_does_not_stop_node() {
     assert_seed_passes(7, 309);
 }
 
-/// Replacement batches were written at an old batch boundary, and the stale batches that they
-/// replaced still followed them in the file.
+/// Regression test: new batches overwrote old ones starting at a batch boundary, and the remaining
+/// stale batches still followed them in the file.
 #[test]
 fn replacement_batches_are_distinguished_from_stale_batches() {
     assert_seed_passes(8, 822_202);
 }
 
-/// A batch had a correct prefix, which the CRC does not cover, but its remaining bytes came from a
-/// different, shorter batch.
+/// Regression test: a batch had the correct header fields before the CRC, but its remaining bytes
+/// came from a different, shorter batch.
 #[test]
-fn misplaced_batch_with_correct_base_offset_is_repaired() {
+fn misdirected_write_is_repaired_even_if_base_offset_is_correct() {
     assert_seed_passes(7, 456);
 }
 
@@ -356,8 +358,8 @@ fn dropped_leader_epoch_is_not_reloaded() {
     assert_seed_passes(9, 1_795_859_809_001_581);
 }
 
-/// No producer had an ID, so there was no producer snapshot, and the broker tried to rebuild
-/// producer state from corrupt batches.
+/// Regression test: without idempotent producers there was no producer snapshot, so the broker
+/// tried to rebuild the producer state from corrupt batches.
 #[test]
 fn cleanly_closed_log_opens_despite_corruption() {
     assert_seed_passes(9, 1_795_861_479_003_065);
@@ -400,8 +402,8 @@ fn transaction_completes_when_coordinator_has_stale_producer_epoch() {
     assert_seed_passes(12, 93_486_504_605_192);
 }
 
-/// The partitions are idle, so no write prompts the leader to notice that the broker has registered
-/// again.
+/// The partitions are idle, so the leader must notice the broker's new registration without being
+/// triggered by a write.
 #[test]
 fn broker_rejoins_idle_partitions_after_zookeeper_session_expiry() {
     let uses_zookeeper = |plan: &Plan| plan.zookeeper.is_some();

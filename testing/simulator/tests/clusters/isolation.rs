@@ -27,7 +27,7 @@ use crate::test_client::{send_request, try_create_topic};
 /// The member that leads all test partitions. It is broker 2; member 0 is the only controller.
 const LEADER: usize = 1;
 const FOLLOWER: usize = 2;
-/// Keeps silent brokers unfenced and in the ISR.
+/// Long timeouts, so that unresponsive brokers stay unfenced and in the ISR.
 const LONG_TIMEOUTS: &str = "broker.session.timeout.ms=60000\nreplica.lag.time.max.ms=60000\n";
 const SECOND: Duration = Duration::from_secs(1);
 

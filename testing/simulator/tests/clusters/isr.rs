@@ -51,7 +51,7 @@ fn lagging_follower_leaves_and_rejoins_isr() {
 }
 
 #[test]
-fn partition_below_min_isr_rejects_writes_and_serves_nothing_new() {
+fn partition_below_min_isr_accepts_no_writes() {
     for seed in seeds(5) {
         let min_isr = [("min.insync.replicas", "3")];
         let mut fixture = WorkloadFixture::start(seed, NetworkSettings::default(), "", &min_isr);

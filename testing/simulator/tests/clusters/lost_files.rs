@@ -43,7 +43,7 @@ pub(crate) fn remove_segment(fixture: &Fixture, member: usize, base: i64) {
 }
 
 #[test]
-fn replica_that_lost_its_directory_does_not_lead_after_restart() {
+fn replica_that_lost_its_directory_is_not_elected_after_restart() {
     for min_isr in ["1", "2"] {
         let configs = [
             ("cleanup.policy", "delete"),
@@ -143,7 +143,7 @@ fn unclean_recovery_prefers_replica_with_intact_log() {
 }
 
 #[test]
-fn last_isr_member_with_lost_files_leads_if_elr_is_disabled() {
+fn last_isr_member_is_elected_despite_lost_files_if_elr_is_disabled() {
     let configs = [("cleanup.policy", "delete"), ("min.insync.replicas", "1")];
     let mut fixture = fixture_with_segments(&[1, 3], &configs);
     let request = UpdateFeaturesRequest {

@@ -159,7 +159,7 @@ fn directory_with_partitions_but_no_meta_properties_is_rejected() {
 }
 
 #[test]
-fn voter_refetches_lost_metadata_but_no_new_cluster_is_bootstrapped() {
+fn voters_that_lost_their_metadata_do_not_bootstrap_a_new_cluster() {
     for seed in 0..3 {
         let mut fixture = Fixture::start(seed, 3, "");
         let member = usize::try_from(seed).expect("a small number");

@@ -83,7 +83,7 @@ fn policy_violation_code() -> i16 {
 }
 
 #[test]
-fn node_user_can_be_deleted_only_after_rolling_rotation() {
+fn inter_node_user_cannot_be_deleted_until_all_nodes_stop_using_it() {
     let mut fixture = start();
     assert_eq!(
         alter_credentials(&mut fixture, &upsertion("node", "old")),

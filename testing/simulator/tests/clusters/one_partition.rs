@@ -325,8 +325,8 @@ impl Fixture {
         }
     }
 
-    /// Deletes the files of the segment at offset 0 and leaves no other evidence, as the compaction
-    /// race in release 0.2.0 did.
+    /// Silently deletes the files of the segment at offset 0, as a compaction race in release 0.2.0
+    /// did.
     pub(crate) fn lose_first_segment(&mut self, member: usize) {
         self.cluster.crash(member, Crash::Process);
         for suffix in ["log", "index", "timeindex"] {

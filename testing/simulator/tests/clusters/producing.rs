@@ -195,7 +195,7 @@ fn transactional_batch_without_transactional_id_fails_whole_request() {
 }
 
 #[test]
-fn inherited_open_transaction_ends_when_its_records_are_deleted() {
+fn delete_records_ends_open_transaction_recovered_from_log() {
     let mut cluster = start_broker();
     create_topic(&mut cluster, "orders", &[]);
     for _ in 0..6 {

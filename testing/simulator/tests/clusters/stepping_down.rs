@@ -253,7 +253,7 @@ impl Fixture {
 }
 
 #[test]
-fn leader_cut_off_from_followers_steps_down_and_later_rejoins() {
+fn leader_partitioned_from_its_followers_steps_down() {
     let mut fixture = Fixture::new("");
     fixture.disconnect(2, &[3, 4]);
     fixture.assert_writes_resume(&[2, 3, 4]);
@@ -278,7 +278,7 @@ fn idle_follower_stays_out_of_isr_until_it_fetches() {
 }
 
 #[test]
-fn fenced_idle_follower_rejoins_with_old_fetch_session() {
+fn idle_follower_rejoins_isr_after_being_unfenced() {
     let mut fixture = Fixture::new("");
     fixture.disconnect(3, &[1]);
     fixture.run_for_secs(6);
@@ -289,7 +289,7 @@ fn fenced_idle_follower_rejoins_with_old_fetch_session() {
 }
 
 #[test]
-fn short_network_partition_changes_nothing() {
+fn short_network_partition_does_not_change_leader_or_isr() {
     let mut fixture = Fixture::new("");
     fixture.disconnect(2, &[3, 4]);
     fixture.run_for_secs(3);
@@ -365,7 +365,7 @@ fn leader_stays_leader_when_followers_flush_slowly() {
 }
 
 #[test]
-fn isolated_leader_rejects_writes_and_redirects_clients() {
+fn isolated_leader_redirects_producers() {
     let mut fixture = Fixture::new("");
     fixture.disconnect(2, &[1, 3, 4]);
     fixture.run_for_secs(6);
@@ -464,7 +464,7 @@ fn quorum_leader_resigns_if_it_reaches_no_broker() {
 }
 
 #[test]
-fn controller_resigns_if_partition_needs_unreachable_broker() {
+fn controller_resigns_if_partition_depends_on_broker_it_cannot_reach() {
     let mut fixture = Fixture::with_dedicated_controllers(3);
     let controller = fixture.active_controller();
     fixture.disconnect(controller, &[5]);
@@ -479,7 +479,7 @@ fn controller_resigns_if_partition_needs_unreachable_broker() {
 }
 
 #[test]
-fn zookeeper_controller_that_loses_its_peers_one_by_one_resigns() {
+fn zookeeper_controller_resigns_after_losing_brokers_one_by_one() {
     let (mut fixture, [leader, follower, controller]) = Fixture::on_zookeeper();
     fixture.disconnect(controller, &[follower]);
     fixture.run_for_secs(6);
@@ -566,7 +566,7 @@ fn brokers_stay_unfenced_if_most_receive_no_metadata() {
 }
 
 #[test]
-fn elr_member_replaces_unreachable_leader_only_after_short_absence() {
+fn elr_member_replaces_unreachable_leader_only_if_recently_in_sync() {
     for (absence, expected) in [(5, (4, vec![3, 4])), (60, (2, vec![2]))] {
         let mut fixture = Fixture::new("");
         for follower in [3, 4] {

@@ -99,8 +99,8 @@ impl Fixture {
         self.cluster.simulation.disk(self.cluster.process(member))
     }
 
-    /// Waits until a segment has more than five batches, and returns them. A partition receives
-    /// records late if its leader is the last broker to be unfenced.
+    /// Waits until a segment has more than five batches, and returns them. The wait is needed
+    /// because writes to a partition start only once its leader is unfenced.
     fn wait_for_batches(&mut self, member: usize, path: &Path) -> Vec<Batch> {
         for _ in 0..100 {
             let content = self.disk(member).read(path).unwrap_or_default();
@@ -193,8 +193,8 @@ impl Fixture {
     /// Reads all records back, waits until all replicas are complete and intact, and checks the
     /// invariants.
     fn verify(mut self) {
-        // The CRC does not cover the base offset, so a consumer can be misled until the scrubber
-        // has checked the batch.
+        // The CRC does not cover the base offset, so consumers may see wrong offsets until the
+        // scrubber has checked the batch.
         self.cluster.simulation.run_for(Duration::from_secs(6));
         self.workload.read_back();
         let workload = self.workload.clone();
@@ -347,7 +347,7 @@ fn sole_replica_fails_only_reads_of_corrupt_offsets() {
 }
 
 #[test]
-fn full_disk_keeps_reserve_for_metadata_and_deletion() {
+fn metadata_changes_succeed_on_full_disk_by_using_reserved_space() {
     for seed in seeds(4) {
         let mut fixture = Fixture::start(seed, 1, "highwater.disk.reserve.bytes=100000\n", 3000);
         fixture.wait_for_acks(3000);
@@ -466,7 +466,7 @@ fn clock_jumping_years_ahead_and_back_loses_no_records() {
 }
 
 #[test]
-fn leader_with_slow_disk_steps_down_and_later_rejoins() {
+fn leader_with_slow_disk_steps_down_until_disk_recovers() {
     for seed in seeds(4) {
         let mut fixture = Fixture::start(seed, 3, "replica.lag.time.max.ms=2000\n", 500);
         fixture.wait_for_acks(200);

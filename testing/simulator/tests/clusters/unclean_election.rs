@@ -238,8 +238,8 @@ fn step_until(cluster: &mut Cluster, description: &str, condition: impl Fn(&Clus
     panic!("timed out waiting for {description}");
 }
 
-/// The replicas have no record in common, so the former leader deletes its whole log. It then has
-/// no space to create a new first segment.
+/// The old and new leader have no record in common, so the old leader truncates its whole log. Its
+/// disk is then too full to create a new segment.
 #[test]
 fn follower_copies_whole_log_after_truncation_on_full_disk() {
     let (mut cluster, workload) = start_cluster(0, "true", "");
@@ -276,7 +276,7 @@ fn follower_copies_whole_log_after_truncation_on_full_disk() {
 }
 
 #[test]
-fn partition_stays_offline_and_loses_nothing_without_unclean_election() {
+fn partition_stays_offline_if_unclean_election_is_disabled() {
     for seed in 0..5 {
         let (mut cluster, workload) = start_cluster(seed, "false", "");
         let (old_leader, followers) = fail_leader_ahead_of_followers(&mut cluster, &workload);

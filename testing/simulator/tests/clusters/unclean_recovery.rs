@@ -136,7 +136,7 @@ fn last_leader_with_empty_disk_is_not_elected() {
 }
 
 #[test]
-fn recovery_with_missing_replica_survives_controller_restart() {
+fn unclean_recovery_resumes_after_controller_restart() {
     on_both_stores(|mut fixture| {
         let nodes @ [leader, complete, other] = simulate_power_failure(&mut fixture, 1);
         start_followers(&mut fixture, nodes);
@@ -171,7 +171,7 @@ fn recovery_with_missing_replica_survives_controller_restart() {
 }
 
 #[test]
-fn restoring_staggered_backups_keeps_newest_log() {
+fn newest_log_wins_when_replicas_are_restored_from_different_backups() {
     on_both_stores(|mut fixture| {
         let log = |fixture: &WorkloadFixture, node| {
             let log = fixture.cluster.log_on_disk(node, TOPIC, 0);

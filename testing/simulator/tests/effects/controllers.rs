@@ -197,7 +197,7 @@ fn millis_until_fenced(layout: Layout, lines: &str, failure: Failure) -> u64 {
 }
 
 #[test]
-fn fencing_waits_for_session_timeout_unless_broker_was_killed() {
+fn paused_broker_is_fenced_only_after_session_timeout() {
     for layout in [Layout::Separate(2), Layout::Combined(3)] {
         let paused_ms = millis_until_fenced(layout, "", Failure::Pause);
         assert!((2000..4000).contains(&paused_ms), "{layout:?}: {paused_ms}");

@@ -181,7 +181,7 @@ fn transaction_of_unknown_producer_is_aborted() {
 }
 
 #[test]
-fn unfiltered_transaction_lookup_requires_cluster_action() {
+fn bypassing_acl_filter_in_transaction_lookup_requires_cluster_action() {
     let unfiltered = "__highwater_unfiltered";
     let mut fixture = start_cluster();
     begin_transaction(&mut fixture, TIMEOUT_MS);
@@ -271,7 +271,7 @@ fn hanging_transaction_is_aborted_even_if_later_epoch_commits() {
 }
 
 #[test]
-fn hanging_transaction_is_committed_if_commit_bumped_epoch() {
+fn hanging_transaction_is_committed_if_its_commit_bumped_the_producer_epoch() {
     let mut fixture = start_cluster();
     let producer = init_producer(&mut fixture, TIMEOUT_MS);
     write_record(&mut fixture, &producer);

@@ -55,8 +55,8 @@ fn byte_rate_quotas_use_configured_windows() {
         let pending = fixture.begin_produce(TOPIC, batch_of_size(50_000));
         let response = pending.wait::<ProduceRequest>(&mut fixture.cluster);
         assert_eq!(response.responses[0].partition_responses[0].error_code, 0);
-        // At this rate 50 KB take 50 s. The quota windows count as already elapsed, so subtract
-        // them.
+        // 50 KB take 50 s at this rate. The throttle time is that minus the total length of the
+        // quota windows.
         let expected = 50_000 - seconds * 1000;
         let throttled = response.throttle_time_ms;
         assert!((throttled - expected).abs() < 1000, "{line}{throttled}");

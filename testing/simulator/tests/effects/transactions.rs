@@ -308,7 +308,7 @@ fn idle_transaction_is_counted_in_late_transactions_metric() {
 
 /// The abort marker arrives while the leader waits for the coordinator to verify the batch.
 #[test]
-fn batch_overtaken_by_abort_marker_gets_invalid_producer_epoch() {
+fn batch_is_rejected_if_transaction_aborts_during_verification() {
     let mut fixture = Fixture::running(Layout::Separate(2), SINGLE_STATE_PARTITION);
     fixture.create_topic("__transaction_state", 1, &[("cleanup.policy", "compact")]);
     let coordinator = fixture.cluster.process(fixture.first_broker);

@@ -37,8 +37,8 @@ impl RetentionChecker {
         committed: &CommittedNeverChanges,
         violations: &mut Vec<String>,
     ) {
-        // Record batches first, because logs also grow and are truncated while no controller is
-        // active.
+        // Track the batches before the early returns below, because logs keep changing even when
+        // there is no active controller.
         if let Some((topic, name)) = self.partition.clone() {
             self.record_batches(view, topic, &name);
         }
@@ -119,8 +119,8 @@ impl RetentionChecker {
             .or(is_committed.then_some(batch.max_timestamp));
     }
 
-    /// Checks that the newly deleted records had expired, or that the remaining log still reaches
-    /// the size limit.
+    /// Checks that a deletion was justified: either the records had expired, or the remaining log
+    /// is still at least as large as the size limit.
     fn check_limits(
         &mut self,
         view: &ClusterView<'_>,
@@ -141,7 +141,7 @@ impl RetentionChecker {
             .filter_map(|(_, observed)| observed.max_timestamp)
             .max();
         let age = latest.map_or(0, |latest| view.wall.0.saturating_sub(latest.0));
-        // A node whose clock is ahead considers the records that much older.
+        // Records appear older to a node whose clock is ahead, so add the maximum skew.
         let apparent_age = u128::try_from(age).unwrap_or(0) + view.max_clock_skew.as_millis();
         let is_unexpired = latest.is_some() && apparent_age <= retention.age_max.as_millis();
         let remaining_bytes: u64 = self.batches.range(start..).map(|(_, it)| it.bytes).sum();

@@ -77,7 +77,7 @@ fn live_keys(scan: &Scan) -> BTreeMap<u64, i64> {
     live
 }
 
-/// Returns the offsets of the delivered records that compaction may not remove.
+/// Returns the offsets of the delivered records that must survive compaction.
 pub(super) fn visible_records(scan: &Scan) -> BTreeSet<i64> {
     let without_key = scan.entries.iter().filter(|entry| {
         matches!(entry.content, Content::Record { key: None, is_delivered, .. } if is_delivered)
@@ -86,8 +86,8 @@ pub(super) fn visible_records(scan: &Scan) -> BTreeSet<i64> {
     without_key.chain(live_keys(scan).into_values()).collect()
 }
 
-/// The outcomes that scans have revealed for transactions whose producer never learned the result.
-/// The first scan determines the outcome, and all later scans must agree.
+/// The observed outcomes of transactions whose producer never received the result. The first scan
+/// that shows a transaction fixes its outcome, and all later scans must agree.
 #[derive(Debug, Default)]
 pub(super) struct ObservedOutcomes(BTreeMap<Value, bool>);
 
@@ -165,8 +165,7 @@ impl ObservedOutcomes {
             if is_unread || committed.is_none() || !checked.insert(key) {
                 continue;
             }
-            // A follower may have copied the log after its leader had removed the superseded
-            // record.
+            // The record may be missing if the leader compacted it away before replicating it.
             if superseded.contains(&key) && scan.entries.iter().all(|it| it.offset != offset) {
                 continue;
             }

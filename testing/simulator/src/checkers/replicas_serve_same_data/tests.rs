@@ -100,7 +100,7 @@ fn superseded_record_may_be_missing_below_last_stable_offset() {
 }
 
 #[test]
-fn replicas_must_agree_on_unconfirmed_commit() {
+fn replicas_must_agree_on_transaction_with_unknown_outcome() {
     let history = history(&[(VALUE, CommitRequested)]);
     for is_delivered in [false, true] {
         let mut checker = ReplicasServeSameData::default();

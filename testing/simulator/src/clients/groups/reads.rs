@@ -89,14 +89,14 @@ mod tests {
     }
 
     #[test]
-    fn outdated_read_is_violation_if_broker_accepts_commit() {
+    fn stale_read_is_a_violation_if_same_broker_later_accepts_a_commit() {
         let mut reads = CommittedReads::default();
         reads.on_read(OTHER, &at(29), &at(41));
         assert_eq!(reads.on_commit(OTHER).len(), 1);
     }
 
     #[test]
-    fn outdated_read_is_violation_if_never_cleared() {
+    fn stale_read_is_a_violation_if_no_up_to_date_read_follows() {
         let mut reads = CommittedReads::default();
         reads.on_read(ONE, &at(41), &at(41));
         reads.on_read(OTHER, &at(29), &at(40));

@@ -380,8 +380,8 @@ impl TransactionalProducer {
     fn on_failure(&mut self, context: &mut Context<'_>, failure: &Failure) -> Duration {
         context.shared.record_failure("transactor", failure);
         let was_end_txn = self.request_kind == RequestKind::EndTxn;
-        // With transaction version 1, a delayed `EndTxn` request could end the next transaction. A
-        // new epoch avoids this documented limitation.
+        // Bump the epoch. In transaction version 1, a delayed `EndTxn` request could otherwise end
+        // the next transaction (a documented limitation).
         self.needs_new_epoch |= was_end_txn && self.settings.script == Script::Table;
         if !matches!(failure, Failure::Unexpected(_)) && wire::is_retriable(failure) {
             match self.request_kind {

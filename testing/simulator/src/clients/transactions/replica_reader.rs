@@ -1,7 +1,7 @@
-//! Reads whole partitions from one broker with `read_committed`, whether it leads or follows.
+//! Reads whole partitions with `read_committed` from one broker, be it leader or follower.
 //!
 //! A follower serves consumers from the same log, indexes and producer state that it would use as
-//! the leader, so the replicas can be compared without elections.
+//! the leader, so replicas can be compared without moving leadership.
 
 use std::time::Duration;
 
@@ -32,8 +32,9 @@ pub(crate) struct Scan {
 #[derive(Clone, Debug)]
 pub struct ReplicaReaderSettings {
     pub broker: BrokerId,
-    /// The broker's disk. A scan is discarded if a segment was replaced while it ran: like any slow
-    /// consumer, the reader could have read a value and then missed its expired tombstone.
+    /// The broker's disk, used to detect segment replacements. A scan that overlaps one is
+    /// discarded: like any slow consumer, the reader may have read a value but missed its expired
+    /// tombstone.
     pub disk: SimDisk,
     /// The partitions, which are scanned in rotation.
     pub partitions: Vec<ScannedPartition>,

@@ -12,9 +12,9 @@ const TABLE_KEYS: u64 = 64;
 /// The transactions that a producer runs.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Script {
-    /// Random transactions in the ledger topic, some with offset commits.
+    /// Random transactions on the `ledger` topic (not compacted), some with offset commits.
     Ledger,
-    /// Random transactions with keys and tombstones in partition 0 of the table topic.
+    /// Random transactions with keys and tombstones on partition 0 of the compacted `table` topic.
     Table,
     /// One transaction in the idle partition of the table topic, committed at the given time.
     CommitAt(Instant),

@@ -10,13 +10,12 @@ use crate::checkers::{Impairments, Topology, WritesResume, health_problems};
 use crate::clients::{PartitionKey, ProducerSettings};
 use crate::histories::availability::Episode;
 
-/// Name of the counter for partitions that were checked under a lasting fault for longer than the
-/// maximum write wait.
+/// Counter name: partitions whose write latency was checked during a lasting fault.
 pub(crate) const LIVENESS_CHECKED: &str = "liveness checked: partition with a healthy majority";
 const TWO_FAULTS_CHECKED: &str = "liveness checked: two faults at once";
 const SKIPPED_NO_MAJORITY: &str = "lasting fault skipped: it would leave no healthy majority";
-/// Name of the counter for faults skipped because of a known limitation: a leader steps down only
-/// if its followers get no response at all.
+/// Counter name: faults skipped because they would only slow down a leader's links. This is a known
+/// limitation: a leader steps down only if its followers get no responses at all.
 const SKIPPED_SLOW_LEADER: &str =
     "lasting fault skipped: a leader's links would be too slow for its writes";
 

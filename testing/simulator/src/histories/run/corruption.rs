@@ -1,12 +1,12 @@
 //! Injects silent disk corruption.
 //!
-//! Corruption affects only flushed and committed data, on one node at a time, while all other
-//! replicas are complete. The cluster must detect and repair it without losing records. The
-//! checkers see the original bytes until the range is overwritten or truncated, so a replica that
-//! discards a corrupt range counts as missing those records.
+//! Only flushed and committed data is corrupted, on one node at a time, and only while all other
+//! replicas are in sync and intact. The cluster must detect and repair the corruption without
+//! losing records. The checkers keep seeing the original bytes until the range is overwritten or
+//! truncated, so a replica fails the checks only if it discards the range instead of repairing it.
 //!
-//! A batch's base offset and leader epoch are never corrupted. The CRC does not cover them, so a
-//! consumer could be misled until a scan compares them with the neighboring batches.
+//! A batch's base offset and leader epoch are never corrupted. The CRC does not cover them, so
+//! consumers could receive wrong values until the scrubber detects the corruption.
 
 use std::ops::Range;
 use std::path::{Path, PathBuf};
@@ -123,8 +123,8 @@ impl Run {
         lines.collect()
     }
 
-    /// Returns whether a node's disk may be corrupted now, which requires all other replicas to be
-    /// complete.
+    /// Returns whether a node's disk may be corrupted now. All other replicas must be in sync and
+    /// intact.
     pub(super) fn may_corrupt(&mut self, member: usize) -> bool {
         self.clear_recovered_losses();
         !self.plan.allows_unclean_election

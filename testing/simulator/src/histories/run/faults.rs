@@ -15,7 +15,7 @@ use crate::clients::{AdminOperation, TABLE_TOPIC};
 use crate::histories::fault::{Fault, Target, TransientDiskFault};
 use crate::histories::plan::Durability;
 
-/// A node that takes longer to shut down is killed, as an operator would do.
+/// Time allowed for a graceful shutdown, after which the node is killed.
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(20);
 /// An upper bound on the simulated duration of a history.
 const HISTORY_DURATION_MAX: Duration = Duration::from_secs(300);
@@ -241,9 +241,9 @@ impl Run {
             && (self.data_losses.contains_key(&member) || self.is_fully_in_sync())
     }
 
-    /// Returns whether all voters other than `member` have all committed metadata. This must hold
-    /// before a disk is restored from an old copy, because that voter silently loses records that
-    /// it acknowledged.
+    /// Returns whether every voter except `member` has all committed metadata. This is required
+    /// before restoring that node's disk from an old copy, which silently drops records that it had
+    /// acknowledged.
     fn are_other_voters_caught_up(&self, member: usize) -> bool {
         if self.plan.zookeeper.is_some() || self.plan.memory_store_faults.is_some() {
             return true;
@@ -257,13 +257,14 @@ impl Run {
         others.all(|voter| position_of(voter) == Some(newest))
     }
 
-    /// Returns whether a machine may lose its unflushed data now. Each of its partitions must have
-    /// another complete replica, and all earlier losses must have been reported. Otherwise two
-    /// replicas with unreported losses could satisfy the minimum ISR after the complete replica
-    /// leaves it.
+    /// Returns whether a machine can lose its unflushed data now without losing committed records.
+    ///
+    /// Each of its partitions needs another intact ISR or ELR member. The controller must also know
+    /// of all earlier data losses; otherwise two replicas that lost data could satisfy the minimum
+    /// ISR on their own.
     fn may_lose_unflushed(&mut self, member: usize) -> bool {
-        // After a failed flush and a restart, later flushes report success for data that never
-        // reached the disk.
+        // Skip disks that lost pages in a failed flush: later flushes report success although that
+        // data was never written.
         let process = self.cluster.process(member);
         let has_lost_pages = self.cluster.simulation.disk(process).has_lost_pages();
         if self.plan.durability == Durability::ProcessesOnly || has_lost_pages {
@@ -279,7 +280,7 @@ impl Run {
         }
         let view = self.view();
         let id = view.nodes[member].id;
-        // An outdated image does not show which replicas are complete.
+        // The ISR and ELR must come from an up-to-date image.
         let image = view.active_image();
         let Some(image) = image.filter(|image| Some(image.position()) >= self.traced_position)
         else {
@@ -306,7 +307,7 @@ impl Run {
         }
     }
 
-    /// Returns whether every node that lost data has registered since.
+    /// Returns whether every node that lost data has registered again since the loss.
     fn are_losses_reported(&self) -> bool {
         self.data_losses.values().all(|loss| loss.is_reported)
     }
@@ -323,10 +324,10 @@ impl Run {
         );
     }
 
-    /// Returns whether a full disk could make the controller suspect this node of data loss while
-    /// another node has really lost data. An unregistered broker is suspected if it has no space to
-    /// save its registration request. If all replicas are suspected, the last known leader is
-    /// elected (KIP-966).
+    /// Returns whether filling this node's disk could make the controller wrongly assume that it
+    /// lost data, at a time when another node really did. This happens if an unregistered broker
+    /// has no space to save its registration request. If all replicas appear to have lost data, the
+    /// controller elects the last known leader (KIP-966), which may lose records.
     fn would_appear_to_lose_data(&self, member: usize) -> bool {
         let broker = self.cluster.broker(member);
         !self.data_losses.is_empty() && broker.is_none_or(|broker| !broker.is_registered())
@@ -335,8 +336,8 @@ impl Run {
     /// Returns whether the plan allows a node to lose its page cache now, and if so records the
     /// loss.
     pub(super) fn try_record_page_cache_loss(&mut self, member: usize) -> bool {
-        // In-sync replicas have flushed every committed record; an uncleanly elected leader may not
-        // have. A corrupt marker above the recovery point would be truncated like a torn write.
+        // Committed records are already flushed, unless there was an unclean election. But do not
+        // crash a node with a corrupt marker, which recovery could truncate as a torn write.
         if self.plan.durability == Durability::Flushed && !self.plan.allows_unclean_election {
             return self.plan.table.is_none() || !self.is_corrupt(member);
         }

@@ -66,7 +66,7 @@ impl Run {
         }
     }
 
-    /// Returns whether a fault would leave a leader less bandwidth than its writes need.
+    /// Returns whether a fault would limit a leader's bandwidth to less than its write throughput.
     pub(super) fn starves_leader(&self, resolved: &ResolvedFault) -> bool {
         let (LastingFault::SlowLinks(_, limit), Some(plan)) =
             (resolved.fault, &self.plan.availability)

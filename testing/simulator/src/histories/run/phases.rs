@@ -327,7 +327,7 @@ impl Run {
         }
         self.read_transactions();
         self.wait_until_resolved("final read", Self::unfinished_requests);
-        // A fetch that hangs on a silent connection has to time out first.
+        // Wait, since a follower may be stuck on a dead connection until its fetch times out.
         self.wait_until_resolved("replicas become equal", |run| {
             replica_differences(&run.view())
         });

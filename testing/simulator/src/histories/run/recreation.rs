@@ -11,7 +11,7 @@ use crate::clients::{AdminOperation, ProducerSettings};
 
 const FIRST_PRODUCER: u32 = 7000;
 const SEGMENT_ROLL_INTERVAL: Duration = Duration::from_secs(1);
-/// Long enough for the first compaction to finish.
+/// How long the slow producer writes. The first compaction must finish within this time.
 const WRITE_DURATION: Duration = Duration::from_secs(9);
 
 impl Run {
@@ -32,8 +32,9 @@ impl Run {
         }
     }
 
-    /// Starts two producers. A short burst fills the first segment, so that the throttled cleaner
-    /// pauses after rewriting it. A slow producer keeps writing, including to the recreated topic.
+    /// Starts two producers. The first fills a segment in a short burst, so that the throttled
+    /// cleaner pauses after rewriting it. The second writes slowly and continues after the
+    /// recreation.
     pub(super) fn start_recreated_topic_producers(&mut self) {
         if !self.plan.recreates_compacted {
             return;
@@ -64,8 +65,8 @@ impl Run {
         self.recreate_until = Some(until);
     }
 
-    /// Recreates the topic as soon as a broker's cleaner has replaced a segment. The replaced file
-    /// remains visible until the cleaner's next step.
+    /// Recreates the topic as soon as a broker's cleaner has replaced a segment. This is detected
+    /// by the `.log.deleted` file, which exists until the cleaner's next step.
     pub(super) fn recreate_during_cleaning(&mut self) {
         if self.recreate_until.is_none_or(|until| until < self.now()) {
             return;

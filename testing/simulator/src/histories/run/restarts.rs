@@ -17,10 +17,11 @@ fn partition_directory((topic, partition): (&str, i32)) -> PathBuf {
     Path::new("/data").join(format!("{topic}-{partition}"))
 }
 
-/// Returns the byte ranges of the committed transaction markers that may be corrupted. The last
-/// batch is excluded because recovery would mistake it for a torn write. The first batch of a
-/// leader epoch is excluded because the epoch's start offset could be wrong until the repair, which
-/// the epoch checker would report.
+/// Returns the byte ranges of the committed transaction markers that are safe to corrupt.
+///
+/// Excludes the last batch, which recovery would mistake for a torn write. Also excludes the first
+/// batch of each leader epoch: the epoch's start offset could be wrong until the repair, and the
+/// epoch checker would report that.
 fn committed_markers(segment: &[u8], high_watermark: i64) -> Vec<Range<u64>> {
     let header = |batch: &Range<u64>| {
         let bytes = segment.get(usize::try_from(batch.start).ok()?..)?;
@@ -81,11 +82,11 @@ impl Run {
         }
     }
 
-    /// Kills the broker and flips one bit of a marker in an active segment, which recovery scans.
-    /// This is postponed until all other replicas are intact and in sync.
+    /// Kills the broker and flips one bit of a marker in an active segment, where recovery will
+    /// find it. The fault is postponed until all other replicas are intact and in sync.
     pub(super) fn corrupt_marker(&mut self, member: usize, down: Duration) -> bool {
-        // A broker that crashes before it registers cannot restart warm (trusting its unflushed
-        // data), and would truncate the marker.
+        // Wait until the broker is registered. Otherwise it would not trust its unflushed data
+        // after the crash, and would truncate the marker.
         let broker = self.cluster.broker(member);
         let is_registered = broker.is_some_and(|broker| broker.is_registered());
         if !is_registered || !self.may_corrupt(member) {

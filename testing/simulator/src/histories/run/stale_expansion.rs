@@ -28,7 +28,7 @@ impl Run {
         };
         let (leader_node, follower_node) = (Target::Node(leader), Target::Node(follower));
         let restart = Fault::Crash(follower_node, Crash::Process, DOWNTIME);
-        // After a machine crash the follower could not register before its old session expires.
+        // Use a remount: a machine crash would delay registration until the session expires.
         let remount = Fault::Disk(follower_node, TransientDiskFault::Remounted(DOWNTIME));
         let partition_link = |time| Fault::CutPair(follower, leader, time);
         let steps = [

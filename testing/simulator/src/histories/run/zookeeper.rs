@@ -7,7 +7,7 @@ use environment::Write;
 use super::{Action, Run};
 use crate::histories::fault::ZookeeperFault;
 
-/// While responses are being lost, one in this many messages is dropped.
+/// During [`ZookeeperFault::LosesReplies`], one in this many messages is dropped.
 const LOST_ONE_IN: u64 = 60;
 
 impl Run {

@@ -43,7 +43,7 @@ impl<S: Subscriber> Layer<S> for CaptureLayer {
 
 /// Returns the lines since the last call. The first call starts the capture.
 pub(super) fn take() -> CapturedLines {
-    // A scoped subscriber would miss call sites that a test on another thread reaches first.
+    // Use a global subscriber: a scoped one misses call sites first reached on another thread.
     static INSTALL: Once = Once::new();
     INSTALL.call_once(|| {
         let filter = filter_fn(|event| ["audit", "authorizer", "admin"].contains(&event.target()));

@@ -407,7 +407,7 @@ fn large_request_logs_every_change_even_without_authorizer() {
 }
 
 #[test]
-fn partial_commits_log_only_changes_that_may_have_applied() {
+fn audit_log_matches_stored_changes_after_partial_commits() {
     let faults = MemoryFaults {
         partial_one_in: 4,
         unknown_one_in: 4,

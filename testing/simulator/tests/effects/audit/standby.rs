@@ -32,7 +32,7 @@ fn send_broker_requests(fixture: &mut Fixture, node: usize) -> [i16; 4] {
 }
 
 #[test]
-fn zookeeper_standby_redirects_instead_of_denying() {
+fn zookeeper_standby_returns_not_controller_instead_of_authorization_error() {
     let mut fixture = start_permissive_cluster(Store::Zookeeper, 2);
     let standby = 1 - fixture.active_controller().expect("an active controller");
     lines::take();
