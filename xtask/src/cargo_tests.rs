@@ -52,7 +52,7 @@ pub(crate) fn run_ignored_tests(steps: &mut Steps) {
     let probe = "--net ip link add type veth";
     match stdout_of(Command::new("unshare").args(probe.split(' '))) {
         Ok(_) => run(steps, name, &format!("{TOOL_TARGETS} -- --ignored"), &[]),
-        // CI does not have to run as root, so this skip never counts as a failure.
+        // Skipping is allowed even in CI, which may lack the privileges for `unshare`.
         Err(reason) => steps.extend(vec![Outcome {
             name: name.to_owned(),
             status: CheckStatus::Skipped(reason),

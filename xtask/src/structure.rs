@@ -68,8 +68,8 @@ fn find_violations(sources: &[(String, String)]) -> Vec<String> {
             ));
         }
     }
-    // If the broker's sources move or the lookups are renamed, the rule matches nothing. The
-    // exemptions are then unused, which makes the check fail.
+    // Report unused exemptions. Otherwise, moving the broker's sources or renaming the lookup
+    // methods would silently disable this rule.
     problems.extend(unused_exemptions.iter().map(|file| {
         format!("{BROKER_SOURCES}{file}: no topic lookup found: update xtask/src/structure.rs")
     }));

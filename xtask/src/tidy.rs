@@ -445,7 +445,7 @@ mod tests {
     }
 
     #[test]
-    fn continued_string_line_may_exceed_length_limit_only_without_space() {
+    fn long_line_in_multiline_string_is_allowed_only_if_unbreakable() {
         assert!(!is_too_long("f(\"a \\\n    @ \\\n    b\");"));
         assert!(!is_too_long("f(\"a \\\n    @\");"));
         assert!(is_too_long("f(\"a \\\n    @ b\\\n    c\");"));

@@ -60,8 +60,7 @@ fn simulate() -> Result<(), String> {
     let output = Command::new("timeout")
         .arg(SIMULATION_SECONDS_MAX)
         .arg(build::debug("sim")?)
-        // Use less than ten minutes: in runs of ten minutes or more, the simulator requires every
-        // fault to occur.
+        // Stay below ten minutes: longer runs fail unless every type of fault has been injected.
         .args(["--from", &from, "--histories", HISTORIES, "--minutes", "9"])
         .output()
         .map_err(|error| format!("cannot run the simulator: {error}"))?;

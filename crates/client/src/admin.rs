@@ -66,8 +66,8 @@ pub struct PartitionState {
     /// records. Only [`Cluster::describe_topics`] fills this in, if the cluster supports it;
     /// [`Cluster::topics`] always leaves it empty.
     pub eligible: Vec<i32>,
-    /// The replicas that were last known to be leader or eligible before the ISR and ELR became
-    /// empty.
+    /// The last known ELR: replicas that were the leader or in the ELR before both the ISR and the
+    /// ELR became empty.
     pub last_known_eligible: Vec<i32>,
 }
 
@@ -83,7 +83,7 @@ pub enum OffsetSpec {
     AtTime(i64),
     /// An absolute offset.
     At(i64),
-    /// This many offsets before the high watermark, but not before the log start offset.
+    /// The high watermark minus this count, clamped to the log start offset.
     BeforeEnd(i64),
 }
 

@@ -42,8 +42,8 @@ impl ClientError {
     pub fn rejected(context: impl Into<String>, code: i16, message: Option<&str>) -> Self {
         let code = ErrorCode::from_code(code).unwrap_or(ErrorCode::UnknownServerError);
         let message = match code {
-            // Kafka's message mentions "this server", which wrongly suggests that another one has
-            // the topic.
+            // Replace Kafka's message, whose "this server" suggests that another broker has the
+            // topic.
             _ if is_unknown_topic(code) => Some("there is no such topic"),
             _ => message.filter(|text| !text.is_empty()),
         };
@@ -184,7 +184,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn unknown_topic_is_a_rejection_with_a_clear_message() {
+    fn unknown_topic_error_counts_as_rejection() {
         let kafka_message = "This server does not host this topic-partition.";
         for message in [None, Some(kafka_message)] {
             let code = ErrorCode::UnknownTopicOrPartition;

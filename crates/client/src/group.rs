@@ -303,8 +303,8 @@ fn is_rebalance(code: ErrorCode) -> bool {
     )
 }
 
-/// Splits `partitions` into one range per member. The first ranges are one longer if the division
-/// has a remainder.
+/// Splits `partitions` into one range per member. If they do not divide evenly, the first members
+/// get one extra partition each.
 fn assignment_ranges(
     partitions: usize,
     members: usize,

@@ -9,7 +9,7 @@ use protocol::messages::describe_cluster::DescribeClusterRequest;
 use crate::connection::Connection;
 use crate::{Broker, ClientError, Cluster, LogDirectoryState, Quorum, ReplicaProblem};
 
-/// Timeout for each request, and for retrying a transient result.
+/// Timeout for each request. Also limits the time spent retrying transient failures.
 const TIMEOUT: Duration = Duration::from_secs(3);
 const RETRY_BACKOFF: Duration = Duration::from_millis(100);
 
@@ -131,7 +131,7 @@ impl Connection {
             ..DescribeClusterRequest::default()
         };
         let brokers = match self.call(&request, i16::MAX) {
-            // The field cannot be encoded in a version before 2.
+            // `include_fenced_brokers` cannot be encoded before version 2.
             Err(ClientError::Protocol { .. }) => Vec::new(),
             response => lift_connection_error(response)?.map_or(Vec::new(), |it| it.brokers),
         };

@@ -1,10 +1,9 @@
-//! Queries the broker that hosts a replica for the replica's log offsets, leader epochs, latest
-//! timestamp and size.
+//! Queries one replica for its log offsets, leader epochs, latest timestamp and size.
 //!
-//! Any replica serves ListOffsets for the debugging replica ID, and Fetch for consumers (KIP-392).
-//! Only leaders serve OffsetForLeaderEpoch, so epochs are found with Fetch instead: a fetch offset
-//! beyond the end of `last_fetched_epoch` returns the end offset of that epoch as the diverging
-//! epoch (KIP-595).
+//! Followers serve ListOffsets requests with the debugging replica ID, and consumer Fetch requests
+//! (KIP-392). They do not serve OffsetForLeaderEpoch, so epochs are queried with Fetch instead: if
+//! the fetch offset is past the end of `last_fetched_epoch`, the response reports that epoch's end
+//! offset as the diverging epoch (KIP-595).
 
 use std::time::Duration;
 

@@ -21,8 +21,8 @@ use crate::{ClientError, Cluster, partitioner};
 
 /// The last Produce version that identifies topics by name.
 const PRODUCE_VERSION: i16 = 12;
-/// Maximum number of in-flight requests per broker. Brokers deduplicate only this many batches per
-/// producer.
+/// Maximum number of in-flight requests per broker. Brokers detect duplicates only among a
+/// producer's last five batches.
 const IN_FLIGHT_MAX: usize = 5;
 
 #[derive(Clone, Debug)]
@@ -290,8 +290,8 @@ impl<'c> Producer<'c> {
         let mut last_error = error;
         while let Some(node) = self.node_with_in_flight_batches() {
             if let Err((more, error)) = self.read_response(node) {
-                // The broker rejects batches that follow a failed one as out of order. They are
-                // resent after it.
+                // Once a batch fails, the broker rejects later batches as out of order. That is not
+                // fatal, because they are resent too.
                 if !is_retriable(&error)
                     && error.code() != Some(ErrorCode::OutOfOrderSequenceNumber)
                 {

@@ -15,8 +15,8 @@ use types::{BrokerId, ControllerEpoch, Now};
 /// Routes requests and events to a broker or a controller and merges their outputs. The broker
 /// stops first, because it needs a controller to transfer its leaderships.
 ///
-/// The controller is the first to learn of a new active controller. The change is passed on to the
-/// broker, which may still be waiting for a response from the previous one.
+/// The local controller learns of a controller change before the broker does. It notifies the
+/// broker, which may still be waiting for a response from the previous active controller.
 #[derive(Debug)]
 pub struct CombinedNode {
     broker: Arc<Broker>,
@@ -85,9 +85,9 @@ impl CombinedNode {
         result
     }
 
-    /// Returns whether the connection's listener accepts inter-broker requests. While a broker is
-    /// switching its inter-broker listener, its registration still names the old listener, but its
-    /// ZooKeeper session already names the new one.
+    /// Returns whether the connection's listener accepts inter-broker requests. Both components are
+    /// checked because they disagree while the inter-broker listener is being changed: the broker
+    /// registration has the old listener, and the ZooKeeper session has the new one.
     fn is_for_brokers(&self, from: &ConnectionInfo) -> bool {
         self.broker.is_inter_broker_connection(from)
             || self.controller.is_inter_broker_listener(&from.listener)
@@ -210,7 +210,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn out_of_range_kafka_3_setting_is_reported_with_applied_value() {
+    fn out_of_range_topic_setting_is_reported_with_corrected_value() {
         let topic = TopicRecord {
             name: "audit".into(),
             topic_id: Uuid::from_u128(7),

@@ -1,5 +1,5 @@
-//! Bugs that stop writes during a lasting fault. They lose no record, and the cluster recovers when
-//! the fault ends, so only the liveness checker of edition 16 finds them.
+//! Bugs that block writes for the duration of a fault. No records are lost and the cluster recovers
+//! afterwards, so only the simulator's liveness checker (`--edition 16`) finds them.
 
 use super::table::{Mutant, edit};
 

@@ -1,4 +1,5 @@
-//! Bugs that make replicas serve different data. The simulator detects them from edition 14 on.
+//! Bugs that make replicas serve different data. Finding them requires the simulator's
+//! `--edition 14` or later.
 //!
 //! Most of them were in release 0.2.0. Each was fixed with several independent safeguards, so a
 //! planted bug disables all of them.

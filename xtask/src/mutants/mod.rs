@@ -40,8 +40,8 @@ const TIME_LIMIT_MINUTES: &str = "600";
 /// The first simulator edition with retention and compaction. An edition is a version of the
 /// simulator's test plan generator; later editions add workloads and faults.
 const CLEANUP_EDITION: &str = "11";
-/// The default simulator edition. It is the first that finds all other bugs, and its histories are
-/// shorter than those of later editions.
+/// The default version of the simulator's test plan generator. It is the oldest that finds all
+/// remaining bugs, and its runs are shorter than those of later versions.
 const DEFAULT_EDITION: &str = "6";
 /// The first simulator edition with transactions.
 const TRANSACTIONS_EDITION: &str = "12";
@@ -241,8 +241,8 @@ fn apply_edits(
 ) -> Result<String, String> {
     let mut text = String::from_utf8(content).map_err(|error| format!("{path}: {error}"))?;
     for (number, edit) in edits {
-        // If two bugs edit the same `if`, the first has already inserted its switch after the
-        // keyword, so the second matches the condition alone.
+        // If an earlier bug has edited the same `if`, its switch now follows the keyword. In that
+        // case, match only the condition.
         let occurrences = text.matches(edit.find).count();
         let (find, replace) = if occurrences == 1 {
             (edit.find.to_owned(), edit.replace.to_owned())

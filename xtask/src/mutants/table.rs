@@ -465,8 +465,8 @@ pub(super) const MUTANTS: &[Mutant] = &[
         )],
     },
     Mutant {
-        // Both guards must be disabled, because truncating a log below its cleaned offset restarts
-        // the log.
+        // Also disable the check in truncation, which would hide the bug by resetting a log that is
+        // truncated into its compacted range.
         name: "compaction deletes records superseded only by uncommitted ones",
         edits: &[
             edit(

@@ -1,4 +1,4 @@
-//! Planted bugs in transactions. The simulator detects them from edition 12 on.
+//! Planted bugs in transactions. Finding them requires the simulator's `--edition 12` or later.
 
 use super::table::{Mutant, edit};
 

@@ -7,7 +7,7 @@
 pub(super) struct LineSyntax<'a> {
     /// Whether the line has part of a raw string, a byte string or a doc comment's code block.
     pub(super) is_verbatim: bool,
-    /// This line's part of its last string literal, if only punctuation follows it.
+    /// The text of the string literal that ends this line, ignoring trailing punctuation.
     pub(super) trailing_string: Option<&'a str>,
 }
 

@@ -166,7 +166,7 @@ mod tests {
 
     #[test]
     #[should_panic(expected = "written together")]
-    fn non_contiguous_family_panics() {
+    fn interleaving_samples_of_different_metrics_panics() {
         let mut text = Exposition::default();
         text.value(&metric::OFFLINE_REPLICAS, 1_u64);
         text.value(&metric::LEADERS, 1_u64);

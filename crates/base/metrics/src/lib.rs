@@ -1,8 +1,8 @@
 //! Lock-free counters and histograms, the table of all metrics, and the Prometheus text format.
 //!
 //! There is no registry. A component owns its counters and writes their values to an [`Exposition`]
-//! when the node is scraped. The pure cores record no metrics; the code that carries out their
-//! decisions does. This crate performs no I/O and reads no clock.
+//! when the node is scraped. The `*-core` crates record no metrics; their callers do. This crate
+//! performs no I/O and reads no clock.
 
 mod counter;
 mod durations;

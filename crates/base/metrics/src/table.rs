@@ -349,7 +349,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_are_valid_and_only_counters_end_in_total() {
+    fn metric_names_follow_prometheus_conventions() {
         let mut names = BTreeSet::new();
         for metric in ALL {
             assert!(

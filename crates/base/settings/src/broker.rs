@@ -322,7 +322,7 @@ impl BrokerConfig {
             warnings.extend(tls.filter_map(|(name, tls)| crate::tls::warning(&read, name, tls)));
             warnings.extend(sasl::warnings(&config.sasl));
         }
-        // Listeners share settings, and a listener is checked both as a server and as a client.
+        // Remove duplicates: a setting is checked for each listener, as server and as client.
         let mut seen = BTreeSet::new();
         errors.retain(|error| seen.insert(error.to_string()));
         ConfigReport {
@@ -344,9 +344,9 @@ impl BrokerConfig {
             .map(|(key, value)| (key.as_str(), value.as_str()))
     }
 
-    /// Returns a copy with dynamic settings applied. `dynamic` looks up a key's per-broker value,
-    /// or else its cluster default. Invalid values are ignored. TLS and SASL settings are handled
-    /// by [`BrokerConfig::listener_settings`].
+    /// Returns a copy with dynamic settings applied. `dynamic` returns the per-broker value of a
+    /// key, falling back to the cluster default. Invalid values are ignored. TLS and SASL settings
+    /// are handled by [`BrokerConfig::listener_settings`].
     #[must_use]
     pub fn with_dynamic<'a>(&self, dynamic: impl Fn(&str) -> Option<&'a str>) -> Self {
         let mut changed = self.clone();

@@ -1,8 +1,8 @@
 //! Defaults that depend on another setting.
 //!
-//! Some defaults are lower than Kafka's. A file that works with Kafka may set only one of two
-//! related settings, to a value that conflicts with Highwater's default for the other. That default
-//! is then adjusted, so the file still works.
+//! Some of Highwater's defaults are lower than Kafka's. If a file written for Kafka sets only one
+//! of two related settings, its value can conflict with Highwater's default for the other. In that
+//! case the default is adjusted, so that the file remains valid.
 
 use std::time::Duration;
 
@@ -28,16 +28,16 @@ pub(crate) fn heartbeat_timing(
     match (is_set(HEARTBEAT), is_set(SESSION)) {
         (_, true) | (false, false) if interval * 2 <= session => (interval, session),
         (false, true) => (session / HEARTBEATS_PER_SESSION, session),
-        // The controllers enforce the session timeout, and they may be using the default.
+        // Lower the interval, because the controllers may enforce the default session timeout.
         (true, false) if !roles.controller => (interval.min(session / 2), session),
         (true, false) if interval * 2 > session => (interval, kafka_default(SESSION)),
         _ => (interval, session),
     }
 }
 
-/// Returns how long a lagging follower may delay commits. If `replica.lag.time.max.ms` is set
-/// explicitly, that is the limit. Otherwise the limit is shorter than the default lag time, so that
-/// writes resume within the lag time if the follower can be removed from the ISR.
+/// Returns how long a lagging follower may delay commits: `replica.lag.time.max.ms` if it is set
+/// explicitly, and otherwise about 70 % of its default. The remainder leaves time to remove the
+/// follower from the ISR, so that writes resume within the lag time.
 pub(crate) fn commit_delay_max(read: &SettingsReader<'_, '_>) -> Duration {
     let lag = lag_time_max(read);
     match read.static_text(LAG) {

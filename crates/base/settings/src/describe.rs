@@ -130,7 +130,7 @@ pub fn describe_broker<'a, 'n>(
             Some(set) => Some(setting.normalize(set)),
             None => default_value(broker, name),
         };
-        // A synonym with higher precedence has its own entry and is not a source of this setting.
+        // Skip synonyms of higher precedence, which are described as separate settings.
         let levels = broker_synonyms(name, node, cluster, broker).into_iter();
         let synonyms = levels.skip_while(|level| level.name != name).collect();
         let read_only = setting.update == UpdateMode::ReadOnly;
@@ -313,7 +313,7 @@ mod tests {
     }
 
     #[test]
-    fn values_are_normalized_and_unknown_keys_are_listed() {
+    fn description_includes_unknown_keys_and_normalized_values() {
         let (config, _) =
             BrokerConfig::from_properties(&Properties::default(), "box").expect("accepted");
         let names = || DYNAMIC_SETTINGS.into_iter().map(|(key, _)| key);

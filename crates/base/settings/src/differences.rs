@@ -109,7 +109,7 @@ mod tests {
             listed("broker.id=1\nzookeeper.connect=zk").contains("zookeeper.session.timeout.ms")
         );
         assert!(!listed("replica.lag.time.max.ms=20000").contains("replica.lag"));
-        // With this fetch wait, the lag limit falls back to Kafka's default.
+        // A fetch wait above Highwater's default lag time makes Kafka's default apply.
         assert!(!listed("replica.fetch.wait.max.ms=20000").contains("replica.lag"));
     }
 }

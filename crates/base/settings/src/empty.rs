@@ -1,8 +1,9 @@
-//! Rejects empty cluster settings, which typically come from an unset template variable.
+//! Rejects empty values of the settings that identify the cluster. They typically come from an
+//! unset template variable.
 //!
-//! Without these settings a node starts a new cluster, so empty must not be treated as unset.
-//! Settings that may never be empty have [`crate::Check::NotEmpty`] in the table. This module
-//! covers the cases that depend on other settings.
+//! If these settings are unset, the node starts a new cluster, so an empty value must not count as
+//! unset. Settings that may never be empty have [`crate::Check::NotEmpty`] in the table. This
+//! module covers the cases that depend on other settings.
 
 use crate::error::ConfigError;
 use crate::read::SettingsReader;

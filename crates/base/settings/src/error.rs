@@ -52,7 +52,7 @@ impl std::error::Error for ConfigError {}
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Warning {
     pub key: String,
-    /// The rest of a sentence that starts with the key.
+    /// The text that follows the key in the warning message.
     pub effect: String,
 }
 

@@ -162,7 +162,7 @@ impl JaasFile {
         let text = text.replace("\r\n", "\n").replace('\r', "\n");
         let mut tokens = Tokens(text.chars().peekable());
         let sections = tokens.sections().map_err(|reason| {
-            // The last character read may be the line break that caused the error.
+            // Exclude the last character read: a line break there would give the next line.
             let read = text.chars().count() - tokens.0.count();
             let before = text.chars().take(read.saturating_sub(1));
             let line = before.filter(|character| *character == '\n').count() + 1;

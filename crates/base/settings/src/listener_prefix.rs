@@ -11,10 +11,10 @@ use crate::read::SettingsReader;
 
 const PREFIX: &str = "listener.name.";
 
-/// Reports the security settings of the file that no listener reads.
+/// Reports per-listener security settings in the properties file that apply to no listener.
 ///
-/// Most are warnings, because nodes with different listeners often share a file. They are errors if
-/// the node would accept certificates that the setting excludes.
+/// Most cause only a warning, because nodes with different listeners often share a file. It is an
+/// error if ignoring the setting would make the node accept certificates that it should reject.
 pub(crate) fn check(
     config: &BrokerConfig,
     read: &SettingsReader<'_, '_>,
@@ -69,8 +69,8 @@ pub(crate) fn check(
     }
 }
 
-/// Returns whether this is a controller-only node and the protocol map contains `name`. In that
-/// case the brokers check the setting.
+/// Returns whether `name` may be a broker's listener: this is a controller-only node, and the
+/// protocol map contains the name. The brokers validate the settings of such a listener.
 fn may_be_broker_listener(
     config: &BrokerConfig,
     read: &SettingsReader<'_, '_>,
@@ -102,7 +102,7 @@ mod tests {
     }
 
     #[test]
-    fn misplaced_security_setting_causes_warning() {
+    fn security_setting_with_wrong_listener_prefix_causes_warning() {
         for (key, expected) in [
             (
                 "CLIENT.ssl.client.auth",
@@ -147,7 +147,7 @@ mod tests {
     }
 
     #[test]
-    fn misplaced_crl_setting_is_rejected() {
+    fn crl_setting_with_wrong_listener_prefix_is_rejected() {
         for (node, name) in [
             (BROKER, "CLIENT"),
             (BROKER, "clients"),
@@ -172,7 +172,7 @@ mod tests {
     }
 
     #[test]
-    fn upper_case_trust_store_key_is_rejected_without_fallback_store() {
+    fn upper_case_listener_prefix_is_rejected_if_it_leaves_no_trust_store() {
         let key = "INSIDE.ssl.truststore.location";
         assert_eq!(check(BROKER, key).errors.len(), 1);
         let report = check(&format!("{BROKER}\nssl.truststore.location=b"), key);

@@ -200,8 +200,8 @@ impl Provider {
                 if key.contains('/') || key.is_empty() {
                     return Err("a name of a file is needed behind the directory".to_owned());
                 }
-                // As in Kafka, only the directory is checked: its entries may be links to other
-                // places.
+                // As in Kafka, only the directory must be an allowed path. The files in it may be
+                // symbolic links to other locations.
                 host.file(&self.allowed_path(path, host)?.join(key))
             }
         }

@@ -24,7 +24,7 @@ const TOKEN_HANDLERS: [&str; 2] = [
     "org.apache.kafka.common.security.oauthbearer.secured.OAuthBearerValidatorCallbackHandler",
 ];
 const LOGIN_HANDLER: &str = "sasl.login.callback.handler.class";
-/// Kafka's own class that fetches tokens, under its current and its former name.
+/// Kafka's built-in class that fetches tokens, under its current and its former name.
 const LOGIN_HANDLERS: [&str; 2] = [
     "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginCallbackHandler",
     "org.apache.kafka.common.security.oauthbearer.secured.OAuthBearerLoginCallbackHandler",

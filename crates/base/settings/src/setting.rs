@@ -107,8 +107,8 @@ pub struct Setting {
     pub treatment: Treatment,
     /// Whether the setting is only for tests and experiments, and so is hidden from descriptions.
     pub internal: bool,
-    /// For a topic setting, the broker settings that it falls back to, in order of precedence. Each
-    /// has a factor that converts its value to this setting's unit.
+    /// For a topic setting, the broker settings that supply its default, in order of precedence.
+    /// Each is paired with the factor that converts it to this setting's unit.
     pub synonyms: &'static [(&'static str, i64)],
     /// The description in DescribeConfigs responses and in the manual.
     pub doc: &'static str,
@@ -315,8 +315,7 @@ impl Setting {
         parsed.unwrap_or_else(|| value.to_owned())
     }
 
-    /// Returns the current minimum if `value` is below it but is still accepted in a properties
-    /// file.
+    /// Returns the current minimum if `value` is valid only under Kafka 3's lower minimum.
     pub(crate) fn raised_minimum(&self, value: &str) -> Option<i64> {
         let (Check::AtLeast(min), Some(former)) = (self.check, self.legacy_minimum) else {
             return None;

@@ -209,7 +209,7 @@ fn unsupported_configuration_is_rejected_with_remedy() {
 }
 
 #[test]
-fn all_errors_are_reported_at_once_without_passwords() {
+fn all_errors_are_reported_at_once() {
     let message = expect_errors("num.partitions=0\nmin.insync.replicas=0");
     assert_eq!(message.lines().count(), 2);
     let several =
@@ -455,7 +455,7 @@ fn zookeeper_connect_is_parsed_into_servers_and_chroot() {
 }
 
 #[test]
-fn zookeeper_credentials_are_read_and_password_is_hidden() {
+fn zookeeper_credentials_are_read_from_settings() {
     let text = "broker.id=1\n\
                 zookeeper.connect=zk\n\
                 zookeeper.set.acl=true\n\
@@ -552,7 +552,7 @@ fn non_default_value(setting: &Setting) -> Option<String> {
 }
 
 #[test]
-fn ignored_setting_causes_one_warning_unless_it_has_default_value() {
+fn ignored_setting_causes_warning_only_for_non_default_value() {
     let mut tried = 0;
     for setting in broker_settings() {
         if !matches!(setting.treatment, Treatment::Ignored(_)) {

@@ -68,7 +68,8 @@ pub struct TlsUses {
     pub has_sasl: bool,
 }
 
-/// The certificate names that a dynamic change may alter on an inter-broker or controller listener.
+/// Which names in the certificate of an inter-broker or controller listener may be changed
+/// dynamically.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct AllowedChanges {
     /// `ssl.allow.dn.changes`.
@@ -353,7 +354,7 @@ mod tests {
             .clone()
     }
 
-    /// Each entry has a key, a new value, and a base file in which the change takes effect.
+    /// Test cases as (key, new value, other properties needed for the value to take effect).
     const SETTINGS: [(&str, &str, &str); 14] = [
         (
             "highwater.ssl.crl.location",

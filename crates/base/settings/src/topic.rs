@@ -98,7 +98,7 @@ impl Eq for TopicConfig {}
 
 impl TopicConfig {
     /// Resolves a topic's settings. `topic` looks up its overrides. `dynamic` looks up a per-broker
-    /// value, or else the cluster default.
+    /// value, falling back to the cluster default.
     ///
     /// Out-of-range numbers are clamped. Other invalid values are treated as unset.
     pub fn resolve<'a>(

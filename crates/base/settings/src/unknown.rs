@@ -103,7 +103,7 @@ mod tests {
     }
 
     #[test]
-    fn misspelled_critical_key_is_error_and_others_are_warnings() {
+    fn misspelled_key_is_error_only_if_setting_is_critical() {
         let check = |text: &str| {
             let properties = Properties::parse(text).expect("well formed");
             BrokerConfig::check(&properties, "box")

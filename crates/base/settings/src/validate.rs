@@ -76,7 +76,7 @@ pub fn validate_broker_dynamic(
     }
     let Some(setting) = broker_setting(key) else {
         return match listener_setting(key) {
-            // The change would be stored but never applied.
+            // Listeners read these rules only at startup, so a dynamic change would have no effect.
             Some(setting) if setting.name == "ssl.principal.mapping.rules" => {
                 Err(restart_required_error(key))
             }

@@ -51,7 +51,7 @@ epoch! {
 }
 
 impl BrokerEpoch {
-    /// Placeholder for the previous epoch of a Kafka broker that does not store its epoch in its
-    /// log directories, such as a ZooKeeper-mode broker. Highwater never assigns this epoch.
+    /// Placeholder for the previous broker epoch if the log directories do not record one, as with
+    /// Kafka in ZooKeeper mode. Highwater never assigns this epoch.
     pub const NOT_NUMBERED: Self = Self(0);
 }

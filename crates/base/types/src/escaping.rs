@@ -11,7 +11,7 @@ pub fn is_unsafe_in_log(character: char) -> bool {
 /// The escape syntax of a log format.
 #[derive(Clone, Copy, Debug)]
 pub struct Escaping {
-    /// Returns the number of bytes that a character counts towards the limit.
+    /// Returns how many bytes a character contributes to the length limit.
     pub size: fn(char) -> usize,
     /// Writes a character or its escape sequence.
     pub write: fn(&mut dyn Write, char) -> fmt::Result,

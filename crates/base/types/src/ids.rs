@@ -94,8 +94,8 @@ impl fmt::Display for Uuid {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut value = u128::from_be_bytes(self.0);
         let mut text = [0_u8; 22];
-        // 22 base64 digits hold 132 bits, so the last digit has the two lowest bits, shifted left
-        // by four.
+        // 128 bits do not fill 22 base64 digits, so the last digit holds the two lowest bits
+        // followed by four bits of padding.
         for (index, digit) in text.iter_mut().rev().enumerate() {
             let bits = if index == 0 {
                 (value & 0x3) << 4

@@ -335,9 +335,9 @@ impl FrameWriter {
         })
     }
 
-    /// Copies the next bytes to write into `buffer` and returns their count. Stops before a file
-    /// range for which `is_copied` returns false, unless that range comes first. Fails if a file
-    /// cannot be read.
+    /// Copies the next unwritten bytes into `buffer` and returns their count. Copying stops at a
+    /// file range for which `is_copied` returns false, unless that range is at the front of the
+    /// queue. Fails if a file cannot be read.
     pub fn copy_front(
         &self,
         buffer: &mut [u8],
@@ -442,7 +442,7 @@ mod tests {
     }
 
     #[test]
-    fn copy_resumes_after_partial_write_and_stops_at_excluded_file() {
+    fn copy_front_copies_unwritten_bytes_up_to_excluded_file_range() {
         let file = |position, len| {
             Piece::File(FileRange {
                 source: std::sync::Arc::new(SequentialFile),

@@ -199,7 +199,7 @@ mod tests {
     use std::collections::BTreeMap;
 
     #[test]
-    fn text_is_16_bytes_and_slice_checks_bounds_and_utf8() {
+    fn slice_rejects_invalid_bounds_and_split_characters() {
         assert_eq!(size_of::<Text>(), 16);
         assert_eq!(size_of::<Option<Text>>(), 16);
         let buffer = Arc::new(Bytes::from_static("ab\u{e9}\u{e9}".as_bytes()));

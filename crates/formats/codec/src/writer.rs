@@ -303,8 +303,8 @@ impl Writer {
         }
     }
 
-    /// Starts the tagged fields of a struct by writing a count of zero, which each field
-    /// increments.
+    /// Starts the tagged fields of a struct. Writes a field count of zero, which
+    /// [`Writer::begin_tag`] increments.
     pub fn begin_tags(&mut self) -> TagCount {
         self.buffer.put_u8(0);
         TagCount(self.buffer.len() - 1)

@@ -157,7 +157,7 @@ fn arrays_are_limited_by_frame_size_and_memory_budget() {
 }
 
 #[test]
-fn unknown_tags_are_skipped_and_malformed_tags_rejected() {
+fn malformed_tagged_fields_are_rejected() {
     let skipped = |bytes: &[u8]| {
         let mut reader = reader(bytes);
         reader.skip_tags("S").map(|()| reader.remaining())
@@ -299,7 +299,7 @@ impl Struct for Pair {
 }
 
 #[test]
-fn nullable_struct_marker_is_byte_or_varint() {
+fn nullable_struct_round_trips_as_regular_and_tagged_field() {
     for value in [None, Some(Pair(-2))] {
         let wire = encode_with(|w| w.nullable_struct(value.as_ref(), 0).expect("writes"));
         assert_eq!(wire[0], if value.is_some() { 1 } else { 0xff });

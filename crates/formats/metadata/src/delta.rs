@@ -79,8 +79,8 @@ pub struct Delta {
     pub brokers: BTreeMap<BrokerId, BrokerChange>,
     /// Controllers whose registration has changed.
     pub controllers: BTreeSet<BrokerId>,
-    /// Changed configuration keys per resource. Includes broker keys that were set to their
-    /// previous value, which makes the broker reload the files that they name.
+    /// Changed configuration keys per resource. A broker key is included even if it was set to the
+    /// same value, because that makes the broker reload the file that the value names.
     pub configs: BTreeMap<ConfigResource, BTreeSet<Arc<str>>>,
     /// Features whose finalized level has changed.
     pub features: BTreeSet<Arc<str>>,

@@ -7,8 +7,8 @@ use crate::image::brokers::FeatureRange;
 use crate::image::{ELIGIBLE_LEADER_REPLICAS_VERSION, METADATA_VERSION};
 use crate::level::MetadataVersion;
 
-/// The feature that selects the transaction record format, and whether each transaction bumps the
-/// producer epoch.
+/// The feature that selects the transaction record format and controls whether each transaction
+/// bumps the producer epoch.
 pub const TRANSACTION_VERSION: &str = "transaction.version";
 
 /// Returns each feature's name and supported levels, which a broker registers and advertises to

@@ -53,7 +53,7 @@ impl MetadataVersion {
         changes.any(|change| lower < *change && *change <= self)
     }
 
-    /// Returns the level that introduced the record's type.
+    /// Returns the `metadata.version` that introduced the record's type.
     fn required_for(record: &Record) -> Self {
         match record {
             Record::ZkMigrationState(_) => ZOOKEEPER_MIGRATION,
@@ -71,8 +71,8 @@ impl MetadataVersion {
         }
     }
 
-    /// Removes the fields that this level does not support. Returns `None` if the record type is
-    /// unsupported or the record no longer changes anything.
+    /// Removes the fields that this metadata version does not support. Returns `None` if it does
+    /// not support the record type, or if the remaining record would have no effect.
     #[must_use]
     pub fn restrict(self, mut record: Record) -> Option<Record> {
         if self >= CORDONED_DIRECTORIES {
@@ -163,8 +163,8 @@ impl Image {
             .map(MetadataVersion)
     }
 
-    /// Returns the level at which records are written: the finalized level, or the latest if there
-    /// is none yet.
+    /// Returns the `metadata.version` for writing records: the finalized version, or the latest if
+    /// none is finalized yet.
     #[must_use]
     pub fn level(&self) -> MetadataVersion {
         self.finalized_level().unwrap_or(MetadataVersion::LATEST)

@@ -315,7 +315,7 @@ mod tests {
     }
 
     #[test]
-    fn map_behaves_like_btree_map_and_clones_are_isolated() {
+    fn map_and_its_clones_behave_like_btree_map() {
         let mut seed = 7;
         let mut map = SortedMap::<u64, u64>::default();
         let mut model = BTreeMap::new();

@@ -112,7 +112,7 @@ mod tests {
     }
 
     #[test]
-    fn message_suggests_one_command_for_all_unsupported_levels() {
+    fn error_suggests_one_command_for_all_unsupported_features() {
         let cluster = [
             (METADATA_VERSION, 33),
             ("group.version", 1),

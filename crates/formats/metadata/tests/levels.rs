@@ -48,7 +48,7 @@ fn kafka_record_version(record: &Record, level: i16) -> Option<i16> {
 }
 
 #[test]
-fn record_version_never_exceeds_what_level_allows() {
+fn record_version_never_exceeds_what_metadata_version_allows() {
     let mut written = 0;
     for record in records() {
         for level in MetadataVersion::OLDEST.0..=MetadataVersion::LATEST.0 {
@@ -67,7 +67,7 @@ fn record_version_never_exceeds_what_level_allows() {
 }
 
 #[test]
-fn latest_level_allows_all_records() {
+fn latest_metadata_version_allows_all_records() {
     for record in records() {
         assert_eq!(
             MetadataVersion::LATEST.restrict(record.clone()),

@@ -308,8 +308,8 @@ fn delta_contains_all_changes() {
                 .expect("replay succeeds")
                 .1;
             check_delta(&delta, &before, &after);
-            // Comparing the two images finds the same changes, but cannot detect that a record
-            // caused a removal, or that a value was set to itself.
+            // Comparing the images finds the same changes, except that it cannot attribute a
+            // removal to a record or detect a write of an unchanged value.
             let compared = Delta::between(&before, &after);
             check_delta(&compared, &before, &after);
             assert!(
@@ -394,7 +394,7 @@ fn check_delta(delta: &Delta, before: &Image, after: &Image) {
 }
 
 #[test]
-fn snapshot_delta_never_reports_removal_by_record() {
+fn topic_missing_from_snapshot_is_not_reported_as_deleted() {
     let log = random_log(50, 300);
     let (old, new) = (&log[80].2, &log[299].2);
     let loaded =
@@ -416,7 +416,7 @@ fn snapshot_delta_never_reports_removal_by_record() {
 }
 
 #[test]
-fn transaction_is_visible_after_end_and_discarded_on_abort() {
+fn transaction_records_are_visible_only_after_commit() {
     let set = |value: &str| -> Record {
         ConfigRecord {
             resource_type: 4,
@@ -472,7 +472,7 @@ fn transaction_is_visible_after_end_and_discarded_on_abort() {
 }
 
 #[test]
-fn contradictory_record_fails_and_changes_nothing() {
+fn record_that_contradicts_image_fails_replay() {
     let topic_id = Uuid::from_u128(1_000);
     let topic: Record = TopicRecord {
         name: "t".into(),

@@ -57,7 +57,7 @@ fn response_round_trips_with_correlation_id() {
 }
 
 #[test]
-fn unknown_api_versions_version_gets_v0_response() {
+fn unsupported_api_versions_request_gets_version_0_response() {
     // ApiVersions version 99, followed by a header and body in an unknown format.
     let frame = Bytes::from_static(b"\0\x12\0\x63\0\0\0\x07\xff\xff\xff\xff\xff");
     let error = decode_request_header(frame).expect_err("not known");
@@ -169,7 +169,7 @@ fn decoded_produce_request_borrows_from_frame() {
 }
 
 #[test]
-fn setting_field_absent_from_version_fails_unless_ignorable() {
+fn encoding_fails_if_version_lacks_non_ignorable_field() {
     let request = MetadataRequest {
         topics: None,
         ..Default::default()

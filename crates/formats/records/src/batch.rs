@@ -156,8 +156,8 @@ impl Batch {
             TimestampType::CreateTime => header.attributes & !LOG_APPEND_TIME,
             TimestampType::LogAppendTime => header.attributes | LOG_APPEND_TIME,
         };
-        // The CRC is linear, so the new checksum can be derived from the old checksum and the
-        // difference between the two headers' CRCs.
+        // CRCs are linear, so the checksum can be updated from the XOR of the old and new header
+        // CRCs, without reading the records.
         let old = crc32c::crc32c(&self.header.to_bytes()[ATTRIBUTES_AT..]);
         let new = crc32c::crc32c(&header.to_bytes()[ATTRIBUTES_AT..]);
         let records = self.bytes.len() - HEADER_LEN;

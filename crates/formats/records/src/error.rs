@@ -140,7 +140,8 @@ pub enum BatchError {
     /// The batch has a producer ID but no base sequence.
     #[error("the record batch has a producer id and the base sequence {0}, which is negative")]
     BadSequence(i32),
-    /// A producer set `LogAppendTime`, and either the topic uses it or the batch has no timestamp.
+    /// The producer set `LogAppendTime`, which is invalid if the topic also uses `LogAppendTime` or
+    /// the batch has no timestamp.
     #[error("the record batch claims log-append time, which only a broker may set")]
     LogAppendTimeFromClient,
     /// Decompression failed.

@@ -120,7 +120,7 @@ impl Write for LimitedWriter {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         if self.bytes.len() + bytes.len() > self.bytes_max {
             self.exceeded_limit = true;
-            // The LZ4 encoder panics on an error that has a payload, so return only a kind.
+            // Return a bare error kind: the LZ4 encoder panics on a custom error.
             return Err(io::ErrorKind::FileTooLarge.into());
         }
         self.bytes.extend_from_slice(bytes);

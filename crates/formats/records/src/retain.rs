@@ -30,8 +30,8 @@ pub struct RetainOptions {
     pub inflated_bytes_max: u64,
     /// The delete horizon for a batch that retains a tombstone and has no horizon yet (KIP-534).
     pub delete_horizon: Timestamp,
-    /// Whether to set the horizon even without a tombstone. Used for the marker of a transaction
-    /// whose records are all gone.
+    /// Whether to set the delete horizon even if the batch has no tombstone. Used for a transaction
+    /// marker once all records of its transaction have been removed.
     pub is_expiring: bool,
 }
 

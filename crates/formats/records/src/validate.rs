@@ -20,9 +20,9 @@ use crate::walk::walk_record;
 
 /// Minimum size of an encoded record.
 const RECORD_BYTES_MIN: usize = 7;
-/// Base limit on the number of rejected records that an error lists. The number of records that an
-/// uncompressed batch of the same size could hold is added to it. Without a limit, a tiny batch
-/// that decompresses to millions of records would cause a huge response.
+/// Limits the rejected records listed in an error to this number, plus the number of records that
+/// would fit in an uncompressed batch of the same size. Without a limit, a tiny batch that
+/// decompresses to millions of records would cause a huge response.
 const REPORTED_REJECTIONS_BASE: usize = 1000;
 
 /// How thoroughly a batch is validated. The checksum is always verified.
@@ -189,8 +189,8 @@ fn check_header(header: &BatchHeader, limits: &AppendLimits) -> Result<(), Batch
     Ok(())
 }
 
-/// As in Kafka, a producer's `LogAppendTime` flag is treated as if every record had the batch's
-/// timestamp. It is rejected only if the topic uses `LogAppendTime` or the batch has no timestamp.
+/// Rejects a batch that the producer marked as `LogAppendTime` if the topic uses `LogAppendTime` or
+/// the batch has no timestamp. Otherwise, as in Kafka, every record gets the batch's timestamp.
 fn check_timestamp_type(header: &BatchHeader, limits: &AppendLimits) -> Result<(), BatchError> {
     let batch_uses_append_time = header.timestamp_type() == TimestampType::LogAppendTime;
     let topic_uses_append_time = limits.timestamp_type == TimestampType::LogAppendTime;

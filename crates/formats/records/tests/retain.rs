@@ -107,7 +107,7 @@ proptest! {
         let latest = expected.iter().map(|record| record.timestamp).max();
         prop_assert_eq!(after.max_timestamp, latest.unwrap_or(before.max_timestamp));
 
-        // A second pass that keeps everything changes nothing, not even the horizon.
+        // A second pass that keeps all records must not change the batch or its delete horizon.
         let later = RetainOptions { delete_horizon: Timestamp(5), ..TERMS };
         let again = left.retain(&later, |_| true).expect("well formed");
         prop_assert_eq!(again,
@@ -128,7 +128,7 @@ proptest! {
 }
 
 #[test]
-fn expiring_marker_gets_delete_horizon_only_once() {
+fn transaction_marker_gets_delete_horizon_only_once() {
     let marker = records::EndTransactionMarker {
         committed: false,
         coordinator_epoch: 3,

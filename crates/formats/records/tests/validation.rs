@@ -284,7 +284,7 @@ fn number_of_reported_records_is_bounded_by_batch_size() {
 }
 
 #[test]
-fn lz4_with_linked_blocks_is_rejected_but_still_readable() {
+fn lz4_with_linked_blocks_is_rejected_only_on_append() {
     let plain = build(Compression::None, 3);
     let with_blocks = |mode| {
         use std::io::Write;
@@ -458,7 +458,7 @@ proptest! {
     }
 
     #[test]
-    fn corrupt_batch_never_panics_and_is_readable_if_valid(
+    fn mutated_batch_that_passes_validation_is_readable(
         codec in 0_u8..5,
         damage in prop::collection::vec((21_usize..160, any::<u8>()), 1..4),
     ) {

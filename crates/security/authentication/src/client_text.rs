@@ -58,7 +58,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn control_characters_are_escaped_once() {
+    fn escaping_control_characters_is_idempotent() {
         let text = ClientText::new("é\\,\r\n\u{1b}[1m\u{85}\u{2028}\u{202e}");
         let expected = r"é\,\r\n\u{1b}[1m\u{85}\u{2028}\u{202e}";
         assert_eq!(text.to_string(), expected);

@@ -189,8 +189,8 @@ fn entries_for_client<'a, 'c>(
         .filter(|entry| entry.hosts.contains(&client.host))
 }
 
-/// Returns the permission that an entry gives for `operation`, if it applies. Allowing READ, WRITE,
-/// DELETE or ALTER implies DESCRIBE, but denying them does not deny it.
+/// Returns whether an entry allows or denies `operation`, or `None` if it does not apply. Allowing
+/// READ, WRITE, DELETE or ALTER also allows DESCRIBE, but denying them does not deny DESCRIBE.
 fn permission_for(entry: &AccessControlEntryRecord, operation: Operation) -> Option<Permission> {
     let permission = Permission::from_number(entry.permission_type)?;
     let entry_operation = Operation::from_number(entry.operation)?;

@@ -43,7 +43,7 @@ pub enum CreateAclError {
     /// The host contains a slash but is not a valid address range.
     #[error("The host {0} is not a range of addresses: {1}.")]
     Range(String, ParseRangeError),
-    /// The metadata version still allows brokers that do not understand address ranges.
+    /// The cluster's `metadata.version` is too old for address ranges.
     #[error(
         "Ranges of addresses need metadata.version {RANGES_LEVEL}, the cluster has {0}: upgrade \
          all brokers, then run kafka-features upgrade."

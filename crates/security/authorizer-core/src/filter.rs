@@ -153,7 +153,7 @@ mod tests {
     }
 
     #[test]
-    fn filter_matches_by_pattern_type_and_rejects_unknown_codes() {
+    fn filter_selects_acls_by_pattern_type_and_name() {
         use PatternType::{Literal, Prefixed};
         let entries = [
             entry(Literal, "orders"),

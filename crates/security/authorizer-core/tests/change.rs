@@ -25,7 +25,7 @@ fn apply_records(image: &Image, records: &[Record]) -> Image {
 }
 
 #[test]
-fn acl_is_created_once_and_deleted_by_filter() {
+fn duplicate_acl_creations_and_deletions_produce_one_record() {
     let image = Image::empty();
     let (records, results) = decide_create_acls(&image, &[entry(1), entry(2)]);
     assert_eq!(results, [Ok(()), Ok(())]);

@@ -202,7 +202,7 @@ fn super_users_bypass_deny_acls() {
 }
 
 #[test]
-fn allows_any_is_true_only_if_some_topic_is_allowed_and_not_denied() {
+fn allows_any_requires_allowed_topic_that_is_not_denied() {
     let client = Client {
         principal: Arc::new(Principal::user("a")),
         host: "10.0.0.1".into(),

@@ -15,7 +15,7 @@ use crate::failures::{Failure, FailureReporter};
 use crate::guard::CredentialSource;
 use crate::provisional::ProvisionalLogins;
 
-/// The connection and node state that one request is authenticated with.
+/// The connection and node state needed to authenticate one request.
 pub(crate) struct AuthContext<'a> {
     pub(crate) now: Now,
     pub(crate) from: &'a ConnectionInfo,
@@ -64,8 +64,8 @@ impl Authenticator {
             .unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Returns the request if its sender may send it. Otherwise returns a SASL response, or a reply
-    /// that closes the connection.
+    /// Returns the request if it is allowed in the connection's authentication state. Otherwise
+    /// returns a SASL response, or a reply that closes the connection.
     pub(crate) fn admit(&self, context: &AuthContext<'_>, request: Bytes) -> Result<Bytes, Reply> {
         match context.from.login {
             AuthenticationState::NotNeeded | AuthenticationState::OwnProcess => Ok(request),

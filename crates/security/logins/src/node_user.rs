@@ -1,11 +1,11 @@
 //! The SCRAM user that nodes use to authenticate to each other.
 //!
 //! Its password is in the nodes' configuration, because controllers need it before they have any
-//! metadata. Credentials in the metadata take precedence. Deleting those would make the configured
-//! password valid again, so the deletion is rejected.
+//! metadata. Credentials in the metadata take precedence. Requests to delete them are rejected,
+//! because the configured password would become valid again.
 //!
 //! A controller always accepts the configured password too. Otherwise a wrong password in the
-//! metadata would prevent the quorum that is needed to correct it.
+//! metadata would keep the quorum from forming, and could then never be corrected.
 
 use std::collections::BTreeSet;
 

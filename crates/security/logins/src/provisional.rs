@@ -93,7 +93,7 @@ pub(crate) struct ProvisionalLogins {
     /// Changes only once, from `false` to `true`, while `connections` is locked.
     is_caught_up: AtomicBool,
     connections: Mutex<BTreeMap<ConnectionId, Connection>>,
-    /// False if the node was caught up from the start, so that its requests take no lock.
+    /// False if the node was already caught up at startup. Requests then skip the lock.
     is_used: bool,
 }
 

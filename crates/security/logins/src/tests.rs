@@ -205,7 +205,7 @@ impl Fixture {
             .0;
     }
 
-    /// Applies a reply as the driver does: a new principal stays with the connection.
+    /// Applies a reply as the network driver would, storing any new principal on the connection.
     fn apply_reply(&mut self, reply: Reply) -> Outcome {
         let bytes = |frame: Frame| frame.into_bytes().expect("in memory");
         match reply {

@@ -75,8 +75,8 @@ impl ConnectionQuota {
         }
     }
 
-    /// Records a connection from `address`. If the address exceeds its quota, returns the delay
-    /// after which to close the connection, which then does not count toward any rate.
+    /// Records a connection from `address`. If the address exceeds its quota, returns how long to
+    /// wait before closing the connection. A rejected connection does not count toward any rate.
     pub fn check_address(
         &mut self,
         listener: &str,

@@ -1,8 +1,8 @@
 //! Client, connection, replication and controller mutation quotas.
 //!
 //! Usage is measured as a rate over a sliding set of windows, or with a token bucket for mutations.
-//! A client above its quota is throttled for as long as its rate needs to return to the limit.
-//! Precedence rules, windows and throttle times match Kafka's.
+//! A client that exceeds its quota is throttled until its rate is back at the limit. Precedence
+//! rules, windows and throttle times match Kafka's.
 //!
 //! The crate does no I/O: limits come from the metadata image, and callers pass in the time.
 

@@ -102,8 +102,9 @@ impl ClientLimits {
         *self == Self::default()
     }
 
-    /// Returns the quota for a client. User and client ID together take precedence over the user
-    /// alone, a named user over the default user, and all of these over client ID quotas.
+    /// Returns the most specific quota for a client. A quota for a user and client ID overrides one
+    /// for the user alone, and a named user overrides the default user. Quotas for a client ID
+    /// alone have the lowest precedence.
     #[must_use]
     pub fn find<'a>(&self, client: ClientName<'a>) -> Option<Limit<'a>> {
         let ClientName { user, client_id } = client;

@@ -157,7 +157,7 @@ fn invalid_entities_are_rejected() {
 }
 
 #[test]
-fn duplicates_are_rejected_but_first_entity_change_applies() {
+fn duplicate_quota_key_or_entity_is_rejected() {
     let key = "producer_byte_rate";
     let twice = [(key, Some(1.0)), (key, None)];
     assert_eq!(

@@ -143,7 +143,7 @@ fn client_that_honors_throttle_time_achieves_its_quota() {
 }
 
 #[test]
-fn strict_mutation_quota_rejects_and_permissive_quota_throttles() {
+fn mutations_over_quota_are_rejected_only_in_strict_mode() {
     let quotas = quotas(
         QuotaType::ControllerMutation,
         &[(&[("user", Some("alice"))], 2.0)],

@@ -1,14 +1,14 @@
 //! Adapts certificates that RFC 5280 and Java allow to the narrower profile that `webpki` parses.
 //!
 //! `webpki` validates an adapted copy of each certificate, while signatures are verified against
-//! the original bytes. The copy differs only in ways that grant nothing:
+//! the original bytes. None of the changes gives a certificate additional privileges:
 //!
-//! - It has version 3. A certificate of version 1 still has no basic constraints, so it cannot act
-//!   as an intermediate CA.
-//! - An end entity has no basic constraints. `CA:TRUE` therefore does not prevent it from
-//!   authenticating itself.
-//! - The policy extensions are removed. Every policy is acceptable, so they cannot invalidate a
-//!   path. Policy constraints could, and they are kept: `webpki` rejects them if they are critical.
+//! - The version is set to 3. A version 1 certificate still has no basic constraints, so it cannot
+//!   act as an intermediate CA.
+//! - Basic constraints are removed from the end entity, so a peer can authenticate with a
+//!   certificate that has `CA:TRUE`.
+//! - Policy extensions are removed, because any policy is acceptable. Policy constraints can
+//!   invalidate a path, so they are kept; `webpki` rejects them if they are critical.
 //! - The obsolete unique identifiers are removed.
 
 use pkcs8::der::asn1::{Any, ObjectIdentifier};
@@ -102,8 +102,8 @@ fn adapt_extensions(field: &Any, is_end_entity: bool) -> der::Result<Any> {
 /// Verifies the signature of an adapted certificate against the original content.
 pub(crate) struct OriginalContentVerifier<'a> {
     pub(crate) algorithm: &'static dyn SignatureVerificationAlgorithm,
-    /// The end entity comes first, so it is never verified against the content of another
-    /// certificate with the same adapted form.
+    /// The peer's chain, end entity first. If two certificates have the same adapted form, the
+    /// first is used, so the end entity is always verified against its own content.
     pub(crate) chain: &'a [PeerCertificate<'a>],
 }
 

@@ -30,11 +30,11 @@ pub(crate) fn is_self_issued(certificate: &X509Certificate<'_>) -> bool {
     certificate.issuer().as_raw() == certificate.subject().as_raw()
 }
 
-/// Returns whether a certificate may sign others.
+/// Returns whether a certificate may sign other certificates.
 ///
-/// Version 3 needs `CA:TRUE` and, if it has a key usage, `keyCertSign`. Older versions have no
-/// extensions, and Java treats any that is trusted as a CA. Here they must also be self-signed,
-/// because the others are end entities issued by `openssl x509 -req`.
+/// A version 3 certificate needs `CA:TRUE` and, if it has a key usage, `keyCertSign`. Older
+/// versions have no extensions, and Java treats them as CAs if they are trusted. Highwater also
+/// requires them to be self-signed, because `openssl x509 -req` issues version 1 end entities.
 pub(crate) fn is_ca(certificate: &X509Certificate<'_>) -> bool {
     if certificate.version() != X509Version::V3 {
         return is_issued_by(certificate, certificate);

@@ -48,8 +48,8 @@ fn signing_key(key: &PrivateKeyDer<'_>) -> Option<Arc<dyn SigningKey>> {
         })
 }
 
-/// `ring` requires the public key inside an EC private key, and Java omits it. Encoding the key
-/// again adds it.
+/// Re-encodes and loads an EC private key. This adds the embedded public key, which `ring` requires
+/// and Java omits.
 fn load_reencoded_key(key: &impl EncodePrivateKey) -> Option<Arc<dyn SigningKey>> {
     let document = key.to_pkcs8_der().ok()?;
     any_supported_type(&PrivateKeyDer::Pkcs8(document.as_bytes().into())).ok()

@@ -132,7 +132,7 @@ impl RevocationLists {
 }
 
 impl RevocationList {
-    /// Converts a parsed list. The error text is a predicate, to be appended to "the list of
+    /// Converts a parsed CRL. The error text completes a sentence that starts with "the list of
     /// ISSUER".
     fn new(list: &CertificateRevocationList<'_>) -> Result<Self, String> {
         let signed =

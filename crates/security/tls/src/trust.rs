@@ -203,8 +203,7 @@ impl TrustStore {
         })
     }
 
-    /// Adds the checks that `webpki` omits to a path that it has validated: the key usage of CAs,
-    /// and revocation.
+    /// Checks CA key usage and revocation, which `webpki` omits, on a path that it has validated.
     fn check_path(
         &self,
         chain: &[PeerCertificate<'_>],

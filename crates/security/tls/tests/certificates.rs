@@ -227,10 +227,10 @@ fn certificate_without_its_private_key_is_rejected() {
     }
 }
 
-/// Covers the fields that path validation does not see, such as the basic constraints of an end
+/// This includes fields that are hidden from `webpki`, such as the basic constraints of an end
 /// entity.
 #[test]
-fn every_modified_byte_invalidates_a_certificate() {
+fn modifying_any_byte_invalidates_certificate() {
     let mut pair = Pair::new(
         client(identity("plain"), chain("root")),
         server(identity("plain"), chain("root")),
@@ -328,7 +328,7 @@ fn unsupported_key_encryption_is_not_reported_as_corruption() {
 }
 
 #[test]
-fn own_certificate_is_rejected_only_if_no_trust_store_would_help() {
+fn own_certificate_check_rejects_only_what_every_peer_would_reject() {
     use tls::Role::{Client, Server};
     for (name, trusted, role, reason) in [
         ("plain", "root", Client, None),

@@ -100,7 +100,7 @@ fn peer_cannot_hide_a_revoked_ca_by_omitting_its_chain() {
 }
 
 #[test]
-fn trusted_end_entity_needs_no_list_but_can_be_revoked() {
+fn directly_trusted_end_entity_can_be_revoked() {
     assert_outcome("not-ca", &["not-ca"], &["root"], Ok(()));
     assert_outcome("plain", &["plain"], &["root-revokes"], Err(REVOKED));
 }
@@ -133,7 +133,7 @@ fn expired_list_rejects_the_certificates_of_its_ca() {
 }
 
 #[test]
-fn partial_list_covers_only_its_scope() {
+fn partial_crl_applies_only_to_certificates_in_its_scope() {
     assert_outcome("in-part-1", &["root"], &["root-part-1"], Ok(()));
     assert_outcome("in-part-2", &["root"], &["root-part-1"], Err(NO_LIST));
     assert_outcome("plain", &["root"], &["root-only-cas"], Err(NO_LIST));
@@ -169,7 +169,7 @@ fn invalid_revocation_list_file_is_rejected() {
 }
 
 #[test]
-fn session_resumption_does_not_bypass_a_new_configuration() {
+fn session_cannot_be_resumed_after_server_configuration_changes() {
     for tls_1_3 in [true, false] {
         let pair = |trusted: &str, revocation_lists| {
             let mut server = server(identity("policy"), chain(trusted));

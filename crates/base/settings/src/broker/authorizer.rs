@@ -67,7 +67,7 @@ pub(crate) fn authorizer(
             "Remove {AUTHORIZER_ZOOKEEPER_URL}, and copy the ACLs"
         )));
     }
-    // ACLs written for a custom builder's principal names would match the wrong clients.
+    // Ignoring a custom principal builder would make existing ACLs match the wrong clients.
     let builders = read.static_settings.iter().filter(|(name, value)| {
         name.ends_with(BUILDER) && !value.is_empty() && *value != DEFAULT_BUILDER
     });

@@ -134,11 +134,12 @@ impl BrokerConfig {
         self.sasl.extend(sasl.map(|it| (listener.to_owned(), it)));
     }
 
-    /// Resolves the references in a dynamic value with the providers of the file.
+    /// Resolves the provider references in a dynamic value, using the providers defined in the
+    /// properties file.
     ///
-    /// Only passwords may have references, because other values appear in errors and logs. Unlike
-    /// in the file, a reference to an undefined provider is an error: otherwise, removing a
-    /// provider would turn its references into passwords.
+    /// Only passwords may contain references, because other values appear in errors and logs. A
+    /// reference to an undefined provider is an error here, unlike in the file. Otherwise, after a
+    /// provider is removed, the literal text of the reference would become the password.
     fn resolve_dynamic(
         &self,
         key: &str,
@@ -169,7 +170,7 @@ impl BrokerConfig {
             properties.set(name, text);
         }
         properties.set(key, value);
-        // An empty value would count as unset, and the value of the file would apply.
+        // Reject an empty result, which would silently fall back to the static value.
         let resolved = resolve(&properties, sources).ok();
         let text = resolved.as_ref().and_then(|it| it.get(key));
         let text = text.filter(|text| !text.trim().is_empty());

@@ -1,5 +1,5 @@
-//! Turns the sections of a JAAS file into ordinary settings, so that dynamic changes of other
-//! settings leave them in place.
+//! Converts the sections of a JAAS file into static settings, so that they still apply when a
+//! dynamic change rebuilds a listener's configuration.
 
 use authentication::Mechanism;
 
@@ -128,8 +128,8 @@ impl<'a> LoginConfig<'a> {
         let Some((name, modules)) = found else {
             return Ok(None);
         };
-        // A custom module may restrict logins, so it cannot be skipped. Kerberos is used only by
-        // GSSAPI.
+        // Reject custom modules, because skipping one could bypass its restrictions. A Kerberos
+        // module is safe to skip, because only GSSAPI uses it.
         let is_known = |module: &&LoginModule| module.is_built_in() || module.is_kerberos();
         if let Some(module) = modules.iter().find(|module| !is_known(module)) {
             let cause = format!("section {name}: {} is not supported", module.class());

@@ -159,7 +159,7 @@ pub(super) fn lookup(name: &str) -> Option<(Feature, Action)> {
     row.map(|&(_, feature, action)| (feature, action))
 }
 
-/// Whether a Boolean property is clearly off. A mistyped value counts as on.
+/// Returns whether a Boolean property is explicitly disabled. A typo counts as enabled.
 pub(super) fn is_off(value: &str) -> bool {
     value.is_empty() || value.eq_ignore_ascii_case("false")
 }
@@ -180,7 +180,7 @@ mod tests {
     use crate::table::broker_setting;
 
     #[test]
-    fn every_row_is_reachable_and_names_existing_setting() {
+    fn no_row_is_shadowed_or_names_unknown_setting() {
         for (index, (name, _, action)) in TABLE.iter().enumerate() {
             let mut prefixes = TABLE[..index]
                 .iter()

@@ -300,7 +300,7 @@ fn zookeeper_tls_options_become_settings() {
 }
 
 #[test]
-fn jaas_setting_and_listener_section_override_kafka_server_section() {
+fn listener_specific_jaas_config_overrides_kafka_server_section() {
     let file = format!(
         "\u{feff}/* all\r\n listeners */ KafkaServer {{\r\n  {PLAIN} required // the node\r\n  \
          username=\"node\" password=\"n\"\r\n  user_node=\"n\";\r\n\
@@ -327,7 +327,7 @@ fn jaas_setting_and_listener_section_override_kafka_server_section() {
 }
 
 #[test]
-fn section_modules_are_merged_and_survive_dynamic_changes() {
+fn login_modules_of_one_jaas_section_are_merged() {
     let file = format!(
         "KafkaServer {{ {KERBEROS} {SCRAM} required username=\"scram\" password=\"hunter2\" \
          user_eve=\"e\";\n{PLAIN} required username=\"plain\" password=\"hunter2\" \
@@ -359,7 +359,7 @@ fn section_modules_are_merged_and_survive_dynamic_changes() {
 }
 
 #[test]
-fn plain_uses_scram_module_credentials_but_not_its_users() {
+fn plain_takes_only_client_credentials_from_scram_login_module() {
     let file = format!(
         "KafkaServer {{ {SCRAM} required username=\"node\" password=\"n\" user_eve=\"e\"; }};"
     );
@@ -412,7 +412,7 @@ fn unusable_jaas_file_is_rejected_only_if_needed() {
 }
 
 #[test]
-fn client_section_provides_zookeeper_credentials() {
+fn jaas_client_section_provides_zookeeper_credentials() {
     let digest = |user: &str| {
         format!(
             "org.apache.zookeeper.server.auth.DigestLoginModule required username=\"{user}\" \

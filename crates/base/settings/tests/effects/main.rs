@@ -1,5 +1,5 @@
-//! Checks that every supported setting has a test of its effect at each level where it can be set.
-//! The other modules list those tests.
+//! Checks that the effect of every supported setting is tested for each way of setting it (see
+//! `Level`). The other modules list the tests.
 
 mod permissions;
 mod proof;
@@ -207,7 +207,7 @@ fn dynamic_setting_needs_test_at_every_level() {
 }
 
 #[test]
-fn entry_with_missing_test_or_ignored_setting_is_reported() {
+fn invalid_coverage_entry_is_reported() {
     let missing_test = proof(&["a.rs::it_ended"], &["group.max.size"]);
     assert_eq!(
         problems_for(&["group.max.size"], &missing_test),

@@ -190,9 +190,9 @@ fn principal(record: &AccessControlEntryRecord) -> Option<Principal> {
 
 /// Iterates over the patterns that are prefixes of a name, longest first.
 ///
-/// Each step looks up the greatest pattern that does not sort after the name. If that pattern is
-/// not a prefix, the bytes that it has in common with the name limit the length of the next
-/// candidate.
+/// Each step looks up the greatest pattern that is less than or equal to the name. If that pattern
+/// is not a prefix, the name is shortened to their common prefix, because no longer pattern can
+/// match.
 struct MatchingPrefixes<'a, 'n> {
     patterns: &'a Patterns,
     /// The longest prefix of the name that can still match.

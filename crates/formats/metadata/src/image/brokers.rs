@@ -83,14 +83,14 @@ impl BrokerRegistration {
         !self.fenced && !self.in_controlled_shutdown
     }
 
-    /// Returns whether a replica in `directory` is available. Reserved IDs mean that the directory
-    /// is not known yet and count as online, except for [`LOST_DIRECTORY`].
+    /// Returns whether a replica in `directory` is available. Placeholder IDs, which mean that the
+    /// directory is not known yet, count as online. [`LOST_DIRECTORY`] does not.
     #[must_use]
     pub fn has_online_directory(&self, directory: DirectoryId) -> bool {
         if directory.is_reserved() {
             return directory != LOST_DIRECTORY;
         }
-        // Without directory IDs, assume that all are online; otherwise the broker would be down.
+        // A running broker has an online directory, so an empty list means it reports no IDs.
         self.log_dirs.is_empty() || self.log_dirs.contains(&directory)
     }
 

@@ -104,7 +104,7 @@ impl<'a> Scanner<'a> {
             ));
         }
         let is_negated = self.eat("^");
-        // The sets between the `&&` operators. A `]` before the first member is a literal.
+        // `&&` splits the class into operands to intersect. A leading `]` is a literal.
         let (mut operands, mut current) = (Vec::new(), None);
         loop {
             let token = self.next_token().ok_or("a character class is not closed")?;
@@ -266,8 +266,8 @@ pub(super) fn render(set: &ClassUnicode) -> String {
     if set.ranges().is_empty() {
         return r"[^\x{0}-\x{10ffff}]".to_owned();
     }
-    // `fancy_regex` turns an escaped hyphen inside a class into a plain one, which is a literal
-    // only in the last position. So the hyphen is written last.
+    // Write the hyphen last: `fancy_regex` unescapes it, and in any other position it would denote
+    // a range.
     let mut others = set.clone();
     others.difference(&ClassUnicode::new([ClassUnicodeRange::new('-', '-')]));
     let hyphen = if others == *set { "" } else { "-" };

@@ -1,8 +1,8 @@
-//! Java's regular expressions, translated for `fancy_regex`.
+//! Translates Java regular expressions to the syntax of `fancy_regex`.
 //!
-//! The same text often means something else there: `\w` and `(?i)` cover Unicode, and character
-//! classes have other operators. So every character set is written out as ranges, and constructs
-//! without a translation are rejected.
+//! The two dialects differ: in `fancy_regex`, `\w` and `(?i)` cover Unicode, and character classes
+//! have different operators. Every character set is therefore expanded to explicit ranges, and
+//! constructs that cannot be translated are rejected.
 
 use std::collections::BTreeMap;
 
@@ -65,7 +65,7 @@ impl JavaPattern {
         };
         let mut previous = '(';
         while let Some(character) = translator.scanner.next_token() {
-            // `fancy_regex` would take such a brace as a literal.
+            // Java rejects a `{` with nothing to repeat, but `fancy_regex` treats it as a literal.
             if character == '{' && "(|*+?{".contains(previous) {
                 return Err("a repetition has nothing to repeat".to_owned());
             }
@@ -109,7 +109,7 @@ impl JavaPattern {
             return Ok(None);
         }
         let (mut out, mut copied, mut from) = (String::new(), 0, 0);
-        // Unlike the crate's iterator, Java finds an empty match directly after another match.
+        // Loop manually: Java finds an empty match right after a match; `captures_iter` does not.
         while from <= subject.len()
             && let Some(captures) = self.unanchored.captures_from_pos(subject, from)?
             && let Some(matched) = captures.get(0)

@@ -26,7 +26,7 @@ fn rules_produce_same_names_as_kafka() {
 }
 
 #[test]
-fn blank_rules_and_posix_brackets_stay_supported() {
+fn blank_rules_and_posix_character_classes_are_accepted() {
     for (rules, name) in [(" ", "CN=a1"), ("RULE:CN=(?P<n>[[:alnum:]]+)/$1/", "a1")] {
         let rules = NameRules::parse(rules).expect(rules);
         assert_eq!(rules.apply("CN=a1").as_deref(), Ok(name));
@@ -50,7 +50,7 @@ fn errors_name_the_unsupported_construct() {
 }
 
 #[test]
-fn exceeding_limit_rejects_client_without_trying_next_rule() {
+fn exceeding_match_limit_rejects_client_without_trying_next_rule() {
     let rules = NameRules::parse(r"RULE:CN=((?=a)a|a)+\1b/x/,DEFAULT").expect("valid");
     for (length, reason) in [(60, "Simplify the pattern"), (5000, "at most 4096")] {
         let subject = format!("CN={}cb", "a".repeat(length));

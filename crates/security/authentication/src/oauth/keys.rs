@@ -78,8 +78,8 @@ impl KeySet {
             .any(|key| key.verifies(algorithm, message, signature))
     }
 
-    /// Returns the size of a key that matches `id`, if all matching keys are RSA keys of an
-    /// unsupported size.
+    /// Returns the key size in bits if every candidate key for `id` is an RSA key of an unsupported
+    /// size, and `None` otherwise.
     pub(super) fn unsupported_rsa_bits(&self, id: Option<&str>) -> Option<usize> {
         let sizes = self.candidates(id).map(|key| {
             let KeyMaterial::Rsa { modulus, .. } = &key.material else {

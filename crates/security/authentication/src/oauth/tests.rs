@@ -118,7 +118,7 @@ fn token_without_valid_signature_is_rejected() {
 /// Keys in the forms that identity providers publish, with one token for each. OpenSSL generated
 /// the keys and signatures.
 #[test]
-fn provider_key_formats_verify_tokens_but_encryption_keys_do_not() {
+fn signing_keys_in_identity_provider_formats_verify_tokens() {
     let keys = KeySet::parse(include_bytes!("published-keys.json")).expect("a key set");
     let forged_claims = Base64UrlUnpadded::encode_string(CLAIMS.as_bytes());
     let mut rejected = Vec::new();
@@ -175,7 +175,7 @@ impl CredentialStore for SingleTokenStore {
 }
 
 #[test]
-fn client_authenticates_with_valid_token_and_acknowledges_rejection() {
+fn oauthbearer_exchange_succeeds_only_with_valid_token() {
     let exchange = || SaslServer::new(Mechanism::OauthBearer, String::new());
     let attempt = |token: &str| {
         let credentials = Credentials {

@@ -155,8 +155,8 @@ impl Challenge {
         let display_name = ClientText::new(&self.user);
         let client_final =
             ClientFinal::read(message).ok_or("the final SCRAM message is malformed")?;
-        // librdkafka before 2.6.1 repeats its own nonce, which Kafka 3.9 accepts. The proof still
-        // covers the server's nonce.
+        // librdkafka before 2.6.1 prepends the client nonce a second time. Kafka 3.9 accepts this,
+        // and it is safe because the proof still covers the server nonce.
         let prefix = client_final.nonce.strip_suffix(&self.nonce);
         if !prefix.is_some_and(|prefix| prefix.is_empty() || prefix == self.client_nonce) {
             return Err(format!(

@@ -243,7 +243,7 @@ fn debug_output_hides_secrets() {
 }
 
 #[test]
-fn old_librdkafka_duplicated_nonce_is_accepted_if_password_is_correct() {
+fn duplicated_nonce_from_old_librdkafka_is_accepted() {
     let users = single_user("alice", Hash::Sha256, "secret");
     let is_accepted = |nonce: &str, password: &str| {
         let mut server = SaslServer::new(Mechanism::Scram(Hash::Sha256), "server".to_owned());

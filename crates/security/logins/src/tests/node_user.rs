@@ -40,7 +40,7 @@ fn second_controller_listener_accepts_the_configured_user() {
 }
 
 #[test]
-fn client_listener_rejects_the_user_of_its_login_module() {
+fn client_listener_rejects_scram_user_from_jaas_config() {
     let configured = credentials(SCRAM, "node", "secret");
     assert!(node("CONTROLLER").log_in(&configured).is_err());
 }

@@ -51,7 +51,7 @@ fn removal(user: &str) -> Record {
 }
 
 #[test]
-fn user_from_snapshot_may_vote_but_other_requests_are_deferred() {
+fn non_quorum_requests_are_deferred_until_controller_catches_up() {
     for (change, is_valid) in [
         (scram_user("bob", "unrelated"), true),
         (scram_user("alice", "changed"), false),
@@ -72,7 +72,7 @@ fn user_from_snapshot_may_vote_but_other_requests_are_deferred() {
 }
 
 #[test]
-fn authentication_completed_after_catch_up_is_verified() {
+fn user_deleted_during_sasl_exchange_is_rejected_after_catch_up() {
     let mut fixture = restarted_controller(&[scram_user("alice", "secret")]);
     fixture.handshake(1, SCRAM.name());
     let mut client = SaslClient::new(&credentials(SCRAM, "alice", "secret"), "client".to_owned());
@@ -90,7 +90,7 @@ fn authentication_completed_after_catch_up_is_verified() {
 }
 
 #[test]
-fn token_expired_since_snapshot_allows_no_requests() {
+fn token_expired_since_snapshot_closes_connection_after_catch_up() {
     let token = |expiration_timestamp| DelegationTokenRecord {
         owner: "User:alice".into(),
         token_id: "id".into(),

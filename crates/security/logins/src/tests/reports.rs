@@ -26,7 +26,7 @@ fn client_text_is_escaped_and_truncated() {
 }
 
 #[test]
-fn failures_are_rate_limited_and_successes_are_not() {
+fn only_failure_reports_are_rate_limited() {
     let mut fixture = Fixture::new(Readiness::Immediate);
     let wrong = credentials(Mechanism::Plain, "alice", "wrong");
     for _ in 0..100 {
@@ -68,7 +68,7 @@ fn delegation_token_is_reported_by_id_without_hmac() {
 }
 
 #[test]
-fn rejected_oauth_token_is_reported_once_before_acknowledgement() {
+fn rejected_oauth_token_is_reported_exactly_once() {
     let mut fixture = Fixture::new(Readiness::Immediate);
     fixture.now.wall.0 += 3_600_000;
     fixture.handshake(1, "OAUTHBEARER");
@@ -82,7 +82,7 @@ fn rejected_oauth_token_is_reported_once_before_acknowledgement() {
 }
 
 #[test]
-fn expired_oauth_token_is_valid_for_remaining_clock_skew() {
+fn expired_oauth_token_is_accepted_within_allowed_clock_skew() {
     let mut fixture = Fixture::new(Readiness::Immediate);
     fixture.now.wall.0 += 55_000;
     let response = fixture.log_in(&credentials(Mechanism::OauthBearer, "", TOKEN));

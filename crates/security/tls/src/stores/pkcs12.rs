@@ -39,8 +39,8 @@ pub(crate) fn identity(bytes: &[u8], password: Option<&str>) -> Result<Identity,
 }
 
 /// Returns the certificates that Java trusts: those marked as trusted, and the leaf certificate of
-/// each key. If a store has neither keys nor marks, as OpenSSL writes it, all its certificates are
-/// trusted.
+/// each key. OpenSSL does not mark certificates, so all are trusted if the store has neither keys
+/// nor marked certificates.
 pub(crate) fn trusted(
     bytes: &[u8],
     password: Option<&str>,
