@@ -1,11 +1,12 @@
-//! The process's file descriptor limit, and the reserve that keeps connections from using it up.
+//! Raises the process's file descriptor limit, and reserves some descriptors so that client
+//! connections cannot use them all.
 
 use std::os::fd::{AsFd, AsRawFd as _};
 
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
-/// The reserve for log files and inter-node connections is the descriptor limit divided by this
-/// number.
+/// Divides the descriptor limit to give the number of descriptors reserved for log files and
+/// inter-node connections.
 const RESERVE_DIVISOR: u64 = 8;
 /// Maximum number of reserved descriptors.
 const RESERVED_MAX: u64 = 512;
@@ -66,7 +67,7 @@ mod tests {
     }
 
     #[test]
-    fn reserve_is_halved_for_privileged_listeners() {
+    fn privileged_listeners_may_use_half_of_reserved_descriptors() {
         assert_eq!(first_reserved(1024, false), 896);
         assert_eq!(first_reserved(1024, true), 960);
         assert_eq!(first_reserved(1_000_000, false), 999_488);

@@ -277,7 +277,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn vectored_write_is_read_back_and_preallocation_keeps_length() {
+    fn vectored_write_to_preallocated_file_round_trips() {
         let dir = tempfile::tempdir().expect("a directory");
         let disk = OsDisk;
         let path = dir.path().join("a/b");

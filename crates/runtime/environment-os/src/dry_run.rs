@@ -34,7 +34,7 @@ enum Change {
 }
 
 impl DryRunDisk {
-    /// Creates an overlay that accepts directories locked by another process.
+    /// Creates an overlay that can lock a directory even if another process holds its lock.
     #[must_use]
     pub fn ignoring_locks() -> Self {
         Self {
@@ -410,7 +410,7 @@ mod tests {
     }
 
     #[test]
-    fn dry_run_sees_its_changes_without_modifying_disk() {
+    fn dry_run_changes_exist_only_in_memory() {
         let dir = tempfile::tempdir().expect("a folder");
         let dir = dir.path();
         fs::create_dir(dir.join("a")).expect("created");

@@ -67,7 +67,7 @@ impl Drop for FileLock {
     }
 }
 
-/// Locks the file against both `flock` and `fcntl`. Returns `false` if another process holds
+/// Takes both an `flock` and an `fcntl` lock on the file. Returns `false` if another process holds
 /// either.
 fn lock_both(file: &File) -> io::Result<bool> {
     if !is_granted(flock(file, NonBlockingLockExclusive))? {
@@ -82,7 +82,7 @@ fn lock_both(file: &File) -> io::Result<bool> {
     if !is_granted(fcntl_lock(file, NonBlockingLockExclusive))? {
         return Ok(false);
     }
-    // On a local file system this point is reached if the holder has just exited.
+    // On a local file system, the other process has just exited, so retake the `flock`.
     is_granted(flock(file, NonBlockingLockExclusive))?;
     Ok(true)
 }

@@ -106,7 +106,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn small_reads_return_all_bytes_in_order_and_release_buffer() {
+    async fn small_reads_return_all_bytes_in_order() {
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0")
             .await
             .expect("a port");

@@ -51,7 +51,7 @@ fn remounted_volume_has_a_new_id() {
 }
 
 #[test]
-fn id_differs_from_the_reusable_id_of_earlier_releases() {
+fn mount_id_never_matches_format_of_earlier_releases() {
     let directory = tempfile::tempdir().unwrap();
     let boot = fs::read_to_string("/proc/sys/kernel/random/boot_id").unwrap();
     let stat =

@@ -1,4 +1,4 @@
-//! Tests on which threads the driver delivers events to a node.
+//! Tests which threads the driver uses to deliver events to a node.
 
 use std::sync::Arc;
 use std::sync::mpsc::{Receiver, Sender, channel};

@@ -55,7 +55,8 @@ pub enum Versions {
         /// A version that the peer is known to support. It lets the request be sent before the
         /// ApiVersions response arrives.
         guaranteed: Option<i16>,
-        /// The version to use if the peer supports the API without advertising it.
+        /// The version to use if the peer supports the API but omits it from its ApiVersions
+        /// response.
         unlisted: Option<i16>,
     },
 }
@@ -71,14 +72,14 @@ impl Versions {
     }
 }
 
-/// A request that is encoded once its connection knows the peer's API versions.
+/// A request whose encoding is deferred until the peer's API versions are known.
 pub trait OutgoingRequest: Send + Sync + fmt::Debug {
     fn api_key(&self) -> i16;
 
     fn versions(&self) -> Versions;
 
-    /// Encodes the header and body. An implementation may ignore `correlation_id` and use another
-    /// ID that is unique on the lane. Fails if the request sets a field that `version` does not
+    /// Encodes the header and body. An implementation may replace `correlation_id` with another ID
+    /// that is unique on the connection. Fails if the request sets a field that `version` does not
     /// have.
     fn encode(&self, version: i16, correlation_id: i32) -> Result<Frame, EncodeError>;
 }
@@ -141,8 +142,8 @@ pub struct Call {
     pub deadline: Instant,
 }
 
-/// The reason why a call has no response. Except after `Refused` and `Unsupported`, the peer may
-/// have processed the request.
+/// The reason why a call got no response. The peer may still have processed the request, unless the
+/// error is `Refused` or `Unsupported`.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum CallError {
     /// The connection was refused.

@@ -116,8 +116,9 @@ pub trait Disk: Send + Sync + fmt::Debug {
 /// Long-running file I/O, such as verifying part of a log. It runs on a thread dedicated to the
 /// disk that holds the files.
 pub trait Job: Send + Sync + fmt::Debug {
-    /// Returns any file of the job, which identifies the disk. Jobs on the same disk run one at a
-    /// time. A job that returns `None` runs in a separate per-node thread pool instead.
+    /// Returns one of the job's files, so that the driver can tell which disk the job uses. Jobs on
+    /// the same disk run one at a time. Jobs that return `None` run in a separate per-node thread
+    /// pool.
     fn file(&self) -> Option<&Arc<dyn File>>;
 
     /// Runs the job. If it fails for lack of file descriptors ([`is_out_of_descriptors`]), it is

@@ -1,4 +1,4 @@
-//! The lanes of outgoing calls. Each lane has its own connection to a peer.
+//! Lanes: classes of outgoing calls, each with its own connection to a peer.
 
 /// Selects the connection that a [`Call`](crate::Call) uses and the thread that handles its
 /// response.
@@ -16,10 +16,10 @@ pub enum Lane {
     Forward,
     /// Long polls of a follower.
     Fetch,
-    /// Long polls of a follower for partitions whose records must be flushed before they count as
-    /// replicated.
+    /// Follower fetches (long polls) for partitions whose records count as replicated only after a
+    /// flush.
     FetchFlushed,
-    /// Follower fetches for partitions in which the follower is not in the ISR.
+    /// Follower fetches for partitions whose local replica is out of the ISR.
     CatchUp,
     /// Fetches that replace corrupt records.
     Repair,

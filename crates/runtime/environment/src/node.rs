@@ -107,8 +107,8 @@ pub enum Reply {
     AuthenticationFailed(Frame, String),
     /// The response will follow as an [`Output::Reply`].
     Later,
-    /// Like [`Reply::Later`], but the node has dropped the request's buffer, so its memory can be
-    /// released. May also be sent as an [`Output::Reply`] ahead of the response.
+    /// Like [`Reply::Later`], but also releases the request's memory, because the node has dropped
+    /// its buffer. The node may also send this as an [`Output::Reply`] before the response.
     Parked {
         /// The memory that the waiting request still uses.
         held_bytes: usize,
@@ -143,7 +143,7 @@ pub struct ConnectionRates {
     pub per_address: Option<f64>,
 }
 
-/// Selects outgoing connections to one peer, at any of its endpoints.
+/// Identifies a set of outgoing connections to one peer, regardless of endpoint.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Connections {
     pub peer: BrokerId,

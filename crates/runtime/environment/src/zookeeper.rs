@@ -288,8 +288,8 @@ pub enum ZookeeperError {
         index: usize,
         error: Box<ZookeeperError>,
     },
-    /// The connection was lost, so the outcome of a write is unknown. It is final once the session
-    /// has reconnected, and visible after an [`Operation::Sync`].
+    /// The connection was lost, so a write may or may not have been applied. To find out, wait for
+    /// the session to reconnect, then read after an [`Operation::Sync`].
     #[error("the connection to ZooKeeper ended")]
     Disconnected,
     /// The session has expired, and the operation was not executed.

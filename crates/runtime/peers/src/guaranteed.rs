@@ -1,8 +1,8 @@
 //! The API versions that a cluster's `metadata.version` guarantees on every node.
 //!
-//! A node can join only if its release supports the cluster's level, and every such release
-//! supports at least the versions listed here. The first request to a node can therefore be sent
-//! before its ApiVersions response arrives.
+//! A node can join only if its release supports the cluster's metadata version, and every such
+//! release supports at least the API versions listed here. The first request to a node can
+//! therefore be sent before its ApiVersions response arrives.
 
 use metadata::MetadataVersion;
 use protocol::ApiKey;
@@ -10,7 +10,8 @@ use protocol::ApiKey;
 /// The metadata version level of the first Highwater release.
 const FIRST_RELEASE: MetadataVersion = MetadataVersion(30);
 
-/// For each inter-node API, the highest version that all nodes support at or above each level.
+/// For each inter-node API, pairs of a minimum metadata version and the highest API version that
+/// all nodes then support.
 const GUARANTEED_VERSIONS: [(ApiKey, &[(MetadataVersion, i16)]); 15] = [
     (
         ApiKey::Fetch,
@@ -56,7 +57,8 @@ const GUARANTEED_VERSIONS: [(ApiKey, &[(MetadataVersion, i16)]); 15] = [
     (ApiKey::AssignReplicasToDirs, &[(MetadataVersion(17), 0)]),
 ];
 
-/// Returns the highest version of `api` that every node supports at `level`, or `None` if unknown.
+/// Returns the highest version of `api` that every node supports at metadata version `level`, or
+/// `None` if unknown.
 pub(crate) fn guaranteed_version(api: ApiKey, level: MetadataVersion) -> Option<i16> {
     let (_, versions) = GUARANTEED_VERSIONS.iter().find(|(key, _)| *key == api)?;
     let reached = versions.iter().rev().find(|(from, _)| *from <= level);
@@ -74,7 +76,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn latest_level_guarantees_highest_supported_versions() {
+    fn latest_metadata_version_guarantees_highest_api_versions() {
         for (api, _) in GUARANTEED_VERSIONS {
             let versions = api.versions();
             assert_eq!(
@@ -86,7 +88,7 @@ mod tests {
     }
 
     #[test]
-    fn kafka_4_2_level_guarantees_versions_of_that_release() {
+    fn metadata_version_4_2_guarantees_kafka_4_2_api_versions() {
         assert_eq!(
             guaranteed_version(ApiKey::BrokerHeartbeat, MetadataVersion(29)),
             Some(1)

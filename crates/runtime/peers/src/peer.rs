@@ -46,8 +46,8 @@ impl Default for Limits {
     }
 }
 
-/// Identifies a connection. A peer that moves gets a new connection, and calls to its old address
-/// are unaffected.
+/// Identifies a connection. If a peer's address changes, it gets a new connection, and calls to the
+/// old address are unaffected.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct PeerKey {
     pub peer: BrokerId,
@@ -316,8 +316,8 @@ impl Peer {
     }
 
     /// Handles the ApiVersions response. A request may already be in flight in a cached version
-    /// that the peer no longer supports. The peer closes the connection on such a request, so those
-    /// calls are retried on a new one.
+    /// that the peer no longer supports. The peer will close the connection when it receives that
+    /// request, so the affected calls are retried on a new connection.
     fn on_versions_response(&mut self, now: Instant, response: Bytes) {
         let supported = self
             .version_cache
@@ -480,7 +480,8 @@ impl Peer {
         }
     }
 
-    /// Returns the capacity of the read buffer that the connection needs, or `None` if it has one.
+    /// Returns the read buffer capacity to allocate, or `None` if the connection already has a
+    /// buffer.
     #[must_use]
     pub fn buffer_bytes_wanted(&self) -> Option<usize> {
         (!self.reader.holds_buffer()).then(|| self.reader.preferred_buffer_bytes())

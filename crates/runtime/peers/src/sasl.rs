@@ -26,7 +26,7 @@ pub(crate) enum SaslStep {
     Continue,
     /// Authentication succeeded, with this session lifetime in milliseconds (zero for unlimited).
     Done(u64),
-    /// Authentication failed. The reason is worded to complete a log message.
+    /// Authentication failed. Contains the reason, as a clause for a log message.
     Failed(String),
 }
 

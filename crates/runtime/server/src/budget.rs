@@ -1,11 +1,12 @@
 //! Memory for requests in flight, shared by all connections.
 //!
 //! Bytes are charged as they arrive, not when the length prefix announces them. Above the limit, a
-//! connection may read only while it holds at most [`SMALL_BYTES_MAX`], or if it has an
-//! [`Overdraft`]: permission to finish one request, so that partly received requests cannot
-//! deadlock. Clients share one overdraft. Replication and control requests have a separate reserve,
-//! a quarter of the limit, so that they never wait for clients. Memory stays below the limit plus
-//! the reserve, two requests, and a small amount per connection.
+//! connection may read only if it holds at most [`SMALL_BYTES_MAX`], or if it has an [`Overdraft`]:
+//! permission to finish one request, so that partly received requests cannot deadlock.
+//!
+//! Only one client at a time gets an overdraft. Replication and control requests get theirs from a
+//! separate reserve, a quarter of the limit, so they never wait for clients. Total memory is
+//! bounded by the sum of the limit, the reserve, two requests, and a small amount per connection.
 
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Mutex, PoisonError};
@@ -56,7 +57,7 @@ impl Budget {
         Self {
             bytes_max,
             used_bytes: AtomicU64::new(0),
-            // With a one-byte limit, only one client can have an overdraft at a time.
+            // A one-byte pool grants only one client overdraft at a time.
             client_reserve: Reserve::new(1),
             cluster_reserve: Reserve::new(bytes_max / 4),
             has_waiters: AtomicBool::new(false),

@@ -173,7 +173,7 @@ pub struct Connection {
     authentication_deadline: Instant,
     /// The delayed response to a failed authentication.
     failed_authentication: Option<FailedAuthentication>,
-    /// A throttle time that has not started yet. It starts in the next `on_deadline`.
+    /// A pending throttle duration, which takes effect at the next call to `on_deadline`.
     throttle_time: Duration,
     /// The connection is muted until this time.
     throttled_until: Instant,
@@ -252,7 +252,8 @@ impl Connection {
         self.closing.get_or_insert(reason);
     }
 
-    /// Returns whether reading is paused until this connection makes progress.
+    /// Returns whether reading is paused because the connection is muted or a request is waiting
+    /// for earlier ones.
     #[must_use]
     pub fn is_paused(&self) -> bool {
         self.blocked.is_some() || self.is_muted()
@@ -509,7 +510,8 @@ impl Connection {
         }
     }
 
-    /// Returns the capacity of the read buffer that the connection needs, or `None` if it has one.
+    /// Returns the read buffer capacity to allocate, or `None` if the connection already has a
+    /// buffer.
     #[must_use]
     pub fn buffer_bytes_wanted(&self) -> Option<usize> {
         (!self.reader.holds_buffer()).then(|| self.reader.preferred_buffer_bytes())

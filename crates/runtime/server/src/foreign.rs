@@ -1,4 +1,4 @@
-//! Detects clients that use the wrong protocol from the first bytes of a connection.
+//! Inspects the first bytes of a connection to detect clients that use the wrong protocol.
 
 use std::fmt;
 

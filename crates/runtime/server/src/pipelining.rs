@@ -1,8 +1,8 @@
 //! Decides which requests of a connection may be in flight at the same time.
 //!
 //! A request must observe the effects of earlier requests on its connection. Kafka guarantees this
-//! by handling one request at a time. Highwater overlaps requests where that cannot be observed, so
-//! that a pipelining producer does not wait.
+//! by handling one request at a time. Highwater handles requests concurrently when the client
+//! cannot tell the difference, so that a pipelining producer does not wait.
 
 use protocol::{ApiKey, Listener};
 

@@ -3,8 +3,8 @@
 use environment::{AuthenticationState, ConnectionInfo};
 use protocol::{ApiKey, Listener};
 
-/// Selects the reserve from which a request is read once the [`Budget`](crate::Budget) is
-/// exhausted.
+/// The class of a request, which determines the memory pool that it uses once the
+/// [`Budget`](crate::Budget) is exhausted.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Traffic {
     /// Requests of clients, including forwarded ones.
@@ -14,8 +14,9 @@ pub(crate) enum Traffic {
 }
 
 impl Traffic {
-    /// Classifies a request by its listener and API key. A Fetch request names its replica only at
-    /// its end, so consumers on the inter-broker listener are classified like followers.
+    /// Classifies a request by its listener and API key. The replica ID comes at the end of a Fetch
+    /// request and is not available yet, so consumers on the inter-broker listener are treated as
+    /// followers.
     pub(crate) fn of(from: &ConnectionInfo, request: &[u8]) -> Self {
         if !from.privileged || from.login == AuthenticationState::Pending {
             return Self::Client;

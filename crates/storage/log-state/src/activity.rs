@@ -38,7 +38,7 @@ impl Activity {
     ) -> bool {
         let age = |time: Timestamp| now.0.saturating_sub(time.0);
         let idle_ms = age(*self.idle_since.get_or_insert(now));
-        // Without the second condition, a broker that restarts daily would never expire a producer.
+        // A restart resets the idle time, so loaded producers also expire by record timestamp.
         idle_ms >= expiration_ms
             || self.is_loaded && idle_ms >= LOADED_GRACE_MS && age(last_record) >= expiration_ms
     }

@@ -18,8 +18,8 @@ pub struct EpochStart {
 /// The end offset of a leader epoch, as in an `OffsetsForLeaderEpoch` response.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct EpochEnd {
-    /// The largest known epoch up to the requested one, or the requested epoch if all known epochs
-    /// are larger.
+    /// The largest known epoch that does not exceed the requested epoch. If there is none, the
+    /// requested epoch itself.
     pub epoch: LeaderEpoch,
     /// The first offset after the epoch.
     pub end_offset: Offset,

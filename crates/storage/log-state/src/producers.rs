@@ -125,8 +125,8 @@ impl Producers {
     /// Validates a transaction marker without changing any state. Fails if its producer epoch or
     /// coordinator epoch is stale.
     ///
-    /// If the coordinator bumps the epoch to end each transaction, a marker with the current epoch
-    /// can only be a retry, and must not end an open transaction.
+    /// With transaction version 2, each marker bumps the producer epoch. A marker that carries the
+    /// current epoch is therefore a retry, and must not end an open transaction.
     pub fn check_marker(
         &self,
         end: &TransactionEnd,

@@ -43,8 +43,8 @@ struct PendingVerification {
     guard: VerificationGuard,
     started_at: Timestamp,
     epoch: ProducerEpoch,
-    /// Lowest sequence number seen. The batch with this number may be retried, and later batches
-    /// must not be appended before it.
+    /// Lowest sequence number seen during verification. The producer may retry that batch, so later
+    /// batches must not be appended before it.
     lowest_sequence: i32,
     /// With [`EpochPolicy::Bump`], the producer's first batch must have sequence number zero.
     policy: EpochPolicy,
@@ -103,7 +103,8 @@ impl Verifications {
         }
     }
 
-    /// Checks that no earlier batch of a producer under verification is missing.
+    /// If the producer has a pending verification, checks that this batch does not overtake an
+    /// earlier one.
     pub fn check_sequence(
         &self,
         append: &ProducerAppend,
@@ -130,8 +131,8 @@ impl Verifications {
         self.pending.remove(&producer_id);
     }
 
-    /// Invalidates the pending verification when a marker is appended, unless it belongs to the
-    /// producer's next transaction, which uses the marker's epoch.
+    /// Invalidates the pending verification when a marker is appended. A verification with the
+    /// marker's epoch is kept if it belongs to the producer's next transaction.
     pub fn end_transaction(&mut self, producer_id: ProducerId, marker_epoch: ProducerEpoch) {
         let pending = self.pending.get(&producer_id);
         let is_for_next_transaction =

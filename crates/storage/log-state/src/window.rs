@@ -1,8 +1,9 @@
 //! The `.window` file, a Highwater extension that stores the recent batches which Kafka's
 //! `.snapshot` omits.
 //!
-//! The file is optional. Without it, a retry of any batch but a producer's latest is rejected after
-//! a restart; it is never appended twice.
+//! The file is optional. Without it, only a retry of a producer's latest batch is recognized as a
+//! duplicate after a restart. Retries of older batches are rejected, so they are never appended
+//! twice.
 
 use types::{Offset, ProducerEpoch, ProducerId, Timestamp};
 

@@ -102,7 +102,7 @@ fn starts(pairs: &[(i32, i64)]) -> Vec<EpochStart> {
 }
 
 #[test]
-fn epoch_without_records_is_replaced_or_truncated() {
+fn epoch_without_records_is_removed_from_cache() {
     let mut epochs = LeaderEpochs::new();
     assert!(epochs.assign(LeaderEpoch(1), Offset(0)));
     assert!(epochs.assign(LeaderEpoch(2), Offset(10)));

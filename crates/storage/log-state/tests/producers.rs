@@ -323,7 +323,7 @@ fn producer_with_future_timestamps_expires_when_idle() {
 }
 
 #[test]
-fn producer_with_old_timestamps_is_kept_one_hour_after_restart() {
+fn producer_with_old_timestamps_is_kept_for_one_hour_after_restart() {
     let mut producers = Producers::new();
     producers.replay(&append(1, 0, 0, 1), Offset(0));
     let mut loaded = Producers::decode_snapshot(&producers.encode_snapshot()).expect("valid");

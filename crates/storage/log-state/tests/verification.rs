@@ -46,7 +46,7 @@ fn commit_marker(epoch: i16) -> TransactionEnd {
 }
 
 #[test]
-fn marker_keeps_verification_of_next_transaction_valid() {
+fn marker_does_not_invalidate_verification_of_next_transaction() {
     let mut verifications = Verifications::default();
     let next = verifications.begin(&first_batch(1, 0), Bump, Timestamp(0));
     verifications.end_transaction(PRODUCER, ProducerEpoch(1));
@@ -129,7 +129,7 @@ fn batch_cannot_overtake_earlier_batch_under_verification() {
 }
 
 #[test]
-fn new_producer_with_epoch_bumps_must_start_at_sequence_zero() {
+fn new_producer_must_start_at_sequence_zero_with_transaction_v2() {
     for (policy, is_new, accepted) in [
         (Bump, true, false),
         (Bump, false, true),

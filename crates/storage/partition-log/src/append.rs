@@ -246,9 +246,9 @@ impl PartitionLog {
         if !roll {
             return Ok(());
         }
-        // The new segment starts at the log end offset even if compaction left a gap before the
-        // batch, because recovery treats a gap between segments as lost records. The exception is a
-        // batch whose relative offset would overflow.
+        // Start the new segment at the log end offset even if compaction left a gap before the
+        // batch, because recovery treats a gap between segments as lost records. Start at the batch
+        // only if its relative offset would otherwise overflow.
         let fits_relative_offset = next.last_offset() - self.log_end <= i64::from(i32::MAX);
         self.roll(
             if fits_relative_offset {
@@ -260,8 +260,8 @@ impl PartitionLog {
         )
     }
 
-    /// Returns how many batches fit into the active segment. The first always does, because
-    /// `maybe_roll` has run.
+    /// Returns how many batches fit into the active segment. This is at least one, because
+    /// `maybe_roll` has made room for the first.
     fn count_fitting_batches(&self, batches: &[PreparedBatch<'_>]) -> usize {
         let Some(segment) = self.segments.last() else {
             return 1;

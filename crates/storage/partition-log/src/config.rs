@@ -7,7 +7,8 @@ use std::time::Duration;
 pub struct LogConfig {
     /// `segment.bytes`: maximum segment size. Only a single larger batch can exceed it.
     pub segment_bytes: u64,
-    /// `segment.ms`: range of record timestamps after which a new segment is rolled.
+    /// `segment.ms`: maximum time span of a segment's record timestamps before a new segment is
+    /// rolled.
     pub segment_ms: Duration,
     /// `segment.jitter.ms`: maximum per-segment jitter subtracted from `segment_ms`.
     pub segment_jitter_ms: Duration,

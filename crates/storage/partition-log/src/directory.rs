@@ -65,7 +65,7 @@ pub struct LogDirectory {
     warnings: Vec<String>,
     /// Boot and mount ID, which lets the next start tell a process crash from a machine crash.
     boot_id: Option<String>,
-    /// An open file that tells the driver on which disk checkpoint jobs run.
+    /// An open file from which the driver determines the disk for checkpoint jobs.
     disk_handle: OnceLock<Arc<dyn File>>,
     _lock: Box<dyn Send + Sync>,
 }
@@ -211,9 +211,9 @@ impl LogDirectory {
         written
     }
 
-    /// Stores a broker registration, in the caller's encoding, before it is sent. Does nothing if
-    /// no previous broker epoch is known, because the next start could not rule out data loss
-    /// anyway.
+    /// Persists a broker registration request, encoded by the caller, before it is sent. Does
+    /// nothing if the previous broker epoch is unknown, because the next startup must then assume
+    /// data loss anyway.
     pub fn save_pending_registration(&self, registration: &str) -> Result<(), LogError> {
         if self.restart.broker_epoch() > BrokerEpoch::NONE {
             pending_registration::write(self.disk(), self.path(), self.restart, registration)?;
@@ -330,8 +330,8 @@ impl LogDirectory {
         strays.mark_removed(self.disk(), topic_id, partition, wall)
     }
 
-    /// Schedules the removal of stray directories whose topic or replica was deleted by a metadata
-    /// record, and that are at least `kept_ms` old. Returns their number.
+    /// Schedules the removal of stray directories that are at least `kept_ms` old and whose topic
+    /// or replica was deleted by a metadata record. Returns how many were scheduled.
     pub fn delete_strays(&self, wall: Timestamp, kept_ms: i64) -> Result<usize, LogError> {
         let due = self
             .environment
@@ -377,15 +377,16 @@ impl LogDirectory {
         Ok((log, recovery))
     }
 
-    /// Stops checking logs for lost records against the checkpoints found at startup. Call this
-    /// once all existing replicas are open: the remaining entries belong to deleted topics.
+    /// Discards the log end offsets that were read from the checkpoints at startup to detect lost
+    /// records. Call this once all existing replicas are open, because the remaining entries belong
+    /// to deleted topics.
     pub fn forget_expected_ends(&self) {
         self.expected_ends.clear();
     }
 
-    /// Like [`LogDirectory::open_log`], but for the metadata log, which the controller closes after
-    /// the broker has closed the directory. It does not prevent a clean shutdown, and is scanned
-    /// from its recovery point at every start.
+    /// Like [`LogDirectory::open_log`], but for the metadata log. The controller closes this log
+    /// after the broker has closed the directory, so it may still be open at a clean shutdown. It
+    /// is therefore scanned from its recovery point at every startup.
     pub fn open_metadata_log(
         &self,
         partition: &TopicPartition,

@@ -43,8 +43,8 @@ pub(crate) struct DirectoryState {
     space: FreeSpace,
     /// Total bytes that all logs have preallocated beyond their ends.
     pub(crate) reserved: Arc<AtomicU64>,
-    /// The metadata log, which may use the disk reserve and does not prevent a clean shutdown,
-    /// because its owner closes it later.
+    /// The metadata partition. Its log may use the reserved disk space, and may still be open at a
+    /// clean shutdown because the controller closes it later.
     metadata_partition: Mutex<Option<TopicPartition>>,
     /// Whether the directory is closed. Further writes would invalidate the clean shutdown marker.
     closed: AtomicBool,
@@ -85,15 +85,17 @@ impl DirectoryState {
         lock(&self.identity).set_cluster_id(&**self.files.disk(), &self.path, cluster_id)
     }
 
-    /// Sets the disk reserve, which is capped at 2% of the volume.
+    /// Sets the disk reserve: free space that appends must leave unused, capped at 2% of the
+    /// volume.
     pub(crate) fn set_reserve(&self, bytes: u64) {
         self.space.reserve.store(bytes, Ordering::Relaxed);
         // Make the first append check the free space.
         self.space.is_low.store(true, Ordering::Relaxed);
     }
 
-    /// Returns whether `bytes` can be appended without using the disk reserve. The free space is
-    /// checked periodically, and on every call while it is low.
+    /// Returns whether an append of `bytes` is allowed. It must leave the reserved disk space free,
+    /// unless it is for the metadata partition. The volume is checked each time a quarter of the
+    /// reserve (at most 16 MiB) has been appended, and on every call while space is low.
     pub(crate) fn has_space(&self, partition: &TopicPartition, bytes: u64) -> bool {
         let reserve = self.space.reserve.load(Ordering::Relaxed);
         if reserve == 0 {
@@ -123,8 +125,8 @@ impl DirectoryState {
         has_space
     }
 
-    /// Like `has_space`, but for background work: always checks the volume, and records no rejected
-    /// append.
+    /// Like `has_space`, but for background work: always checks the volume, and does not record a
+    /// failure as a rejected append.
     pub(crate) fn has_spare_space(&self, bytes: u64) -> bool {
         let reserve = self.space.reserve.load(Ordering::Relaxed);
         // If the free space is unknown, let the write itself fail.

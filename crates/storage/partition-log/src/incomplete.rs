@@ -47,13 +47,13 @@ impl PartitionLog {
         self.has_lost_files
     }
 
-    /// Durably records that segment files were lost, because the evidence is gone by the next
-    /// start.
+    /// Durably records that segment files were lost, because the next startup could no longer
+    /// detect the loss.
     pub(crate) fn record_lost_files(&mut self) -> Result<(), LogError> {
         self.has_lost_files = true;
         let written = self.ensure_directory();
         match written.and_then(|()| self.write_marker(LOST_FILES)) {
-            // Files are often deleted because the disk is full, and the log must still open.
+            // Operators often delete files because the disk is full. The log must still open.
             Err(LogError::DiskFull { .. }) => Ok(()),
             written => written,
         }
@@ -75,8 +75,8 @@ impl PartitionLog {
     }
 
     /// Records that the log start offset was advanced deliberately. Logs that were never compacted
-    /// need no marker. A full disk is ignored, so that it cannot prevent the deletion that would
-    /// free space.
+    /// need no marker. Disk-full errors are ignored, because they must not block a deletion that
+    /// frees space.
     pub(crate) fn record_start_advanced(&mut self) -> Result<(), LogError> {
         if self.exists && !self.was_start_advanced && self.may_have_gaps() {
             match self.create_start_marker() {

@@ -28,15 +28,15 @@ use crate::text_files;
 /// The result of log recovery.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Recovery {
-    /// Whether the log was scanned. A cleanly closed log is not.
+    /// Whether recovery scanned the log. False if the log was closed cleanly.
     pub scanned: bool,
     /// Size of the torn or incomplete unflushed tail that was truncated.
     pub truncated_bytes: u64,
     /// The offset at which the log was truncated, if it was.
     pub truncated_at: Option<Offset>,
     /// After a machine crash, the offset below which the log is known to be intact. Above it,
-    /// records that were truncated before the crash may have reappeared. `None` if no write can
-    /// have been lost.
+    /// records that were truncated before the crash may have reappeared. `None` if the restart did
+    /// not lose any writes.
     pub flushed_end: Option<Offset>,
     /// Corrupt offset ranges. Reading them fails, but the rest of the log is readable.
     pub corrupt_ranges: Vec<Range<Offset>>,
@@ -157,8 +157,8 @@ pub struct PartitionLog {
     pub(crate) cleaned_end: Offset,
     /// The cleaning that is in progress, if any.
     pub(crate) cleaning: ClaimSlot,
-    /// When the first tombstone or transaction marker in the cleaned segments expires. Zero until
-    /// the cleaner has read those segments.
+    /// The earliest expiry time of a tombstone or transaction marker in the cleaned segments. Zero
+    /// until the cleaner has read those segments.
     pub(crate) next_delete_horizon: Option<Timestamp>,
     /// Whether the log was emptied and is being copied from the leader again.
     pub(crate) is_incomplete: bool,
@@ -451,10 +451,11 @@ impl PartitionLog {
 
     /// Truncates a segment file at `position`, where the batch with base offset `offset` starts.
     ///
-    /// The truncation is flushed (blocking) in two cases. At or below the recovery point, the
-    /// segment may never be scanned again, so a crash must not restore the removed bytes. Below the
-    /// startup end offset, the same batches may be appended again with another leader epoch, and no
-    /// CRC would detect a page that mixes both versions.
+    /// The truncation is flushed (blocking) in two cases:
+    /// - `offset` is at or below the recovery point. Recovery may never scan the segment again, so
+    ///   a crash must not restore the removed bytes.
+    /// - `offset` is below the log end offset at startup. The same batches may be appended again
+    ///   with another leader epoch, and the CRC would not detect a mix of both versions.
     pub(crate) fn truncate_log_file(
         &mut self,
         index: usize,

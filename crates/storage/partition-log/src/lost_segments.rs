@@ -1,7 +1,8 @@
 //! Detects segment files that disappeared while the broker was stopped.
 //!
-//! A gap in the offsets alone is no evidence, because compaction and retention leave gaps too. The
-//! evidence is an index whose `.log` file is missing or empty, and was not renamed for deletion.
+//! An offset gap alone does not prove a loss, because compaction and retention leave gaps too. A
+//! segment counts as lost if its index exists but its `.log` file is missing or empty, and was not
+//! renamed for deletion.
 
 use std::collections::BTreeSet;
 use std::ops::Range;

@@ -55,8 +55,8 @@ pub(crate) const CLEANED: &str = ".cleaned";
 pub(crate) const SWAP: &str = ".swap";
 /// Suffix of a segment that is kept while its log is copied again. Kafka ignores it.
 pub(crate) const PREVIOUS: &str = ".previous";
-/// Suffix of a `.previous` segment that is kept permanently, because the leader may have lost its
-/// records. Kafka ignores it.
+/// Suffix of a `.previous` segment that is kept permanently, because it may hold records that the
+/// leader has lost. Kafka ignores it.
 pub(crate) const ORPHANED: &str = ".orphaned";
 /// Suffix of a file that is written and then renamed over the original.
 pub(crate) const TEMPORARY: &str = ".tmp";
@@ -71,8 +71,8 @@ pub(crate) const INCOMPLETE: &str = "incomplete-copy";
 /// Marker file that shows that the start offset of a compacted log was advanced deliberately. Kafka
 /// ignores it.
 pub(crate) const START_ADVANCED: &str = "log-start-advanced";
-/// Marker file that exists from the detection of lost segment files until their records are
-/// restored or found to be unrecoverable.
+/// Marker file that is created when segment files are found to be lost. It is removed once their
+/// records are restored or known to be unrecoverable.
 pub(crate) const LOST_FILES: &str = "lost-files";
 
 pub(crate) fn file_name(base: Offset, kind: FileKind) -> String {

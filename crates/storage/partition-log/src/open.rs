@@ -289,8 +289,9 @@ impl PartitionLog {
     /// Returns whether the snapshot file names confirm that the last segment ends at `end`, so that
     /// a clean start need not read the segment.
     ///
-    /// Every clean close writes a snapshot at the log end offset. A restored backup would therefore
-    /// have a snapshot at a different offset, so `end` must be the only one in the segment.
+    /// Every clean close writes a snapshot at the log end offset. A segment restored from a backup
+    /// would come with a snapshot at a different offset, so the snapshot at `end` must be the only
+    /// one above the segment's base offset.
     fn snapshots_confirm_end(&self, end: Offset) -> bool {
         let snapshots = self.startup_snapshots.iter().flatten();
         self.segments.last().is_some_and(|last| {
@@ -355,8 +356,8 @@ impl PartitionLog {
         if self.writer.is_some() {
             return Ok(());
         }
-        // Publish first and check second, so that either a concurrent close of the directory sees
-        // an open log, or this log sees the close.
+        // Mark the log as open before checking whether the directory is closed. In a race with a
+        // close, at least one side then sees the other.
         self.publish_state(LogState::Open);
         let environment = &self.files.environment;
         if environment.is_closed_for(&self.files.partition) {

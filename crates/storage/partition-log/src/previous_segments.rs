@@ -1,9 +1,9 @@
 //! Keeps a replica's old segments ("previous segments") while it copies its log from the leader
 //! again. Each is deleted once the new copy has passed its end.
 //!
-//! The leader's log may contain undetected corruption. The copy then stops there, and the leader
-//! repairs its log from these segments. They are not part of the log, and are read for no other
-//! purpose. The last one is empty, and marks where the old log ended.
+//! They are kept because the leader's log may contain undetected corruption. If the copy stops at
+//! such corruption, the leader repairs its log from these segments. They are not part of the log
+//! and have no other use. The last one is empty and marks where the old log ended.
 
 use std::io::ErrorKind;
 use std::ops::Range;

@@ -17,7 +17,7 @@ use crate::names::FileKind;
 use crate::scan::{HeaderScan, InvalidBytes};
 use crate::segment::Segment;
 
-/// Recently seen batch positions, which save sequential and tailing readers an index lookup.
+/// Recently seen batch positions, which let sequential and tailing readers skip the index lookup.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct PositionCache {
     positions: VecDeque<CachedPosition>,
@@ -168,8 +168,8 @@ impl PartitionLog {
     }
 
     /// Fails if a batch starts above `expected` and also overlaps the following batch or segment.
-    /// That indicates a corrupt base offset, which the CRC does not cover; a reader would silently
-    /// skip records.
+    /// Such a batch has a corrupt base offset (the CRC does not cover that field), which would make
+    /// a reader silently skip records.
     fn verify_gap(&self, location: &BatchLocation, expected: Offset) -> Result<(), LogError> {
         let header = self.header_of(location)?;
         let Some(segment) = self.segments.get(location.segment) else {

@@ -112,9 +112,8 @@ impl PartitionLog {
     /// Returns the index of the first segment to scan, and the state derived from the segments
     /// before it.
     ///
-    /// Deriving that state may read batches below the recovery point. If they are corrupt, their
-    /// segment is scanned too, because only a scan can delimit the corruption and continue after
-    /// it.
+    /// Deriving that state may read batches below the recovery point. If one is corrupt, its
+    /// segment is scanned too, because only a scan can find where the corruption ends.
     fn begin_scan(&mut self) -> Result<(usize, RecoveryState), LogError> {
         let mut first = self.segment_index_for(self.recovery_point).unwrap_or(0);
         loop {
@@ -473,9 +472,9 @@ impl PartitionLog {
             Some(next) if warm || next.base <= self.recovery_point => Some(next.base.max(expected)),
             _ => was_flushed.then_some(self.recovery_point),
         };
-        // An earlier offset gap may mean that a misdirected write overwrote the missing batches
-        // with valid ones. Assume so if the offsets scanned since the gap appear again here, or if
-        // the file has more bytes but no more offsets are expected.
+        // An earlier offset gap may come from a misdirected write, which replaced the missing
+        // batches with other valid ones. Assume so if the offsets scanned since the gap appear
+        // again ahead, or if bytes remain after the last expected offset.
         if let (Some(gap), Some(first_corrupt)) = (gap, first_corrupt)
             && let Some(end) = end.or(was_written.then_some(expected))
             && (next_valid.is_none() && end == expected
@@ -489,8 +488,8 @@ impl PartitionLog {
         Ok(match (next_valid, end, first_corrupt) {
             (Some(position), ..) => RecoveryAction::SkipTo(position),
             (None, Some(end), _) => RecoveryAction::SkipRest(end),
-            // No flushed offsets are missing, so this is normally a torn tail. If the bytes cannot
-            // stem from a torn write, the preceding batches are misplaced instead.
+            // No flushed offsets are missing, so this is normally a torn tail. If a torn write
+            // cannot explain these bytes, the preceding batches were written to the wrong position.
             (None, None, Some(first_corrupt)) if !scan.may_be_torn_at(expected)? => {
                 RecoveryAction::ExtendToSegmentEnd(first_corrupt.clone())
             }
@@ -528,8 +527,8 @@ impl PartitionLog {
         }
     }
 
-    /// Removes the segments from `index` on. No delay is needed, because their records were never
-    /// reported as flushed.
+    /// Removes the segments from `index` on, without waiting for `file.delete.delay.ms`, because
+    /// their records were never reported as flushed.
     fn drop_segments_from(&mut self, index: usize) -> Result<(), LogError> {
         for segment in self.segments.split_off(index.min(self.segments.len())) {
             self.remove_segment(segment.base)?;

@@ -72,8 +72,8 @@ impl PartitionLog {
             true => written.end == corrupt.bytes.end,
             false => written.end < corrupt.bytes.end,
         };
-        // Check this before widening: compaction explains the mismatch, and its gaps are not
-        // corruption.
+        // Check for compaction before widening the range, because it would explain the size
+        // mismatch without any further corruption.
         let is_exact = fits && end == corrupt.offsets.end;
         if !is_exact && self.may_be_compacted_differently(from..end, &batches) {
             return Err(invalid_replacement(format!(
@@ -81,7 +81,7 @@ impl PartitionLog {
             )));
         }
         let is_tail = self.is_segment_tail(&corrupt);
-        // A missing tail is no reason to suspect the preceding batch.
+        // If the file is merely too short, the preceding batch is intact, so do not widen.
         let is_missing_tail = is_tail && corrupt.bytes.is_empty();
         if !fits && !is_missing_tail && self.widen_corrupt_range(&corrupt)? {
             return Err(invalid_replacement(format!(
@@ -206,9 +206,9 @@ impl PartitionLog {
                 break (segment.size, self.segment_end(index));
             }
             let Ok(header) = scan.read_at(position, segment.base, expected)? else {
-                // The next corrupt range may have been recorded before the preceding batches were
-                // overwritten, so match it by offset. Unknown corruption is left for the next
-                // scrub.
+                // Match the next corrupt range by offset, not position: it may have been recorded
+                // before the preceding batches were overwritten. Leave unknown corruption to the
+                // next scrub.
                 let next = self.next_corrupt_range(segment.base, position);
                 match next.filter(|next| next.offsets.start == expected) {
                     Some(next) => break (next.bytes.end, next.offsets.end),
@@ -231,9 +231,9 @@ impl PartitionLog {
     /// Returns the position and offset to which a corrupt range can be extended backward: the last
     /// offset gap since the previous corrupt range, or else the start of the preceding batch.
     ///
-    /// The preceding batch may be corrupt despite a valid CRC: the CRC does not cover its first
-    /// bytes, so the rest may belong to another batch. If the range already starts with a valid
-    /// batch, it has been extended this way before and is not extended again.
+    /// The preceding batch may be corrupt despite a valid CRC. The CRC does not cover the start of
+    /// the header, so the covered bytes may come from another batch. A range that starts with a
+    /// valid batch has already been extended this way, and is not extended again.
     fn widen_backward(&self, corrupt: &CorruptRange) -> Result<Option<(u64, Offset)>, LogError> {
         let base = corrupt.segment;
         let file = self.files.open(base, FileKind::Log)?;
@@ -282,8 +282,8 @@ impl PartitionLog {
     ) -> Result<Offset, LogError> {
         let compacted = self.may_have_gaps();
         let epochs = self.epochs()?;
-        // If an epoch started within the corrupt range, recovery could only record that it starts
-        // at the end of the range. Accept that epoch too.
+        // If an epoch started within the corrupt range, recovery may have recorded the end of the
+        // range as its start offset. Accept batches of that epoch too.
         let following = epochs.epoch_for_offset(range.end);
         let mut expected = range.start;
         for batch in batches {

@@ -17,7 +17,8 @@ const STEP_BYTES_MAX: u64 = 64 << 20;
 /// The total of all reservations is at most the free space divided by this number.
 const FREE_SPACE_DIVISOR: u64 = 8;
 
-/// The space that one log has preallocated. It counts toward the total in full until it is dropped.
+/// The disk space that one log has preallocated. Its full size counts toward the directory's total
+/// until this value is dropped.
 #[derive(Debug)]
 pub(crate) struct Reservation {
     /// File position at which the reservation ends.

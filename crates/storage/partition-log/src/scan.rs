@@ -73,7 +73,7 @@ struct BatchRun {
     bytes: Range<u64>,
     offsets: Range<Offset>,
     /// Whether the run reaches the end of the scan or is longer than any single write. Such a run
-    /// is trusted not to stem from a misdirected write.
+    /// is assumed not to be the result of a misdirected write.
     is_trusted: bool,
 }
 
@@ -154,9 +154,9 @@ impl BatchScan {
         self.chunk = Bytes::new();
     }
 
-    /// Returns whether the invalid bytes at the current position could be a torn append of the
-    /// batch at offset `expected`. Each sector then contains either the new bytes, which start with
-    /// that offset, or zeros.
+    /// Returns whether the invalid bytes at the current position could be a torn write of the batch
+    /// at offset `expected`. After a torn write, each sector holds either the new data or zeros, so
+    /// the base offset field must match `expected` or be zeroed.
     pub(crate) fn may_be_torn_at(&self, expected: Offset) -> Result<bool, LogError> {
         let offset_bytes = expected.0.to_be_bytes();
         let mut position = self.position;
@@ -276,10 +276,10 @@ impl BatchScan {
     /// Searches after the invalid bytes at the current position for a run of batches that starts
     /// exactly at `offset`, and returns its position.
     ///
-    /// The invalid bytes held at least one offset, so such a run shows that the earlier batches
-    /// ending at `offset` were written to the wrong position. The run is accepted if it is trusted,
-    /// if it contains `next_valid` (where the scan would otherwise resume), or if `next_valid` is
-    /// `None`.
+    /// If the preceding batches really ended at `offset`, that offset would lie in the invalid
+    /// bytes. Finding it later shows that those batches were written to the wrong position. The run
+    /// is accepted if `is_trusted` is set, if it contains `next_valid` (where the scan would
+    /// otherwise resume), or if `next_valid` is `None`.
     pub(crate) fn find_continuation(
         &mut self,
         offset: Offset,

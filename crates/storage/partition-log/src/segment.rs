@@ -140,7 +140,7 @@ impl Segment {
         let Some(largest) = self.max_timestamp else {
             return;
         };
-        // If the last entry was never read, nothing has been appended, and the index is up to date.
+        // An index whose last entry was never loaded has seen no appends, so it is up to date.
         let indexed = match self.times.cached_last() {
             Some(entry) => entry.timestamp,
             None if self.times.len() == 0 => Timestamp::NONE.0,
@@ -281,7 +281,7 @@ impl Segment {
             .times
             .partition_point(|entry| entry.relative < relative, times)?;
         self.times.truncate(kept, times)?;
-        // Cache the last entry, which the next append is compared with.
+        // Cache the last entry, because the next append compares its timestamp with it.
         self.times.last(times)?;
         self.size = position;
         self.bytes_since_entry = 0;

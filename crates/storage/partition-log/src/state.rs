@@ -32,8 +32,8 @@ impl PartitionLog {
         let Some(mut epoch_end) = epochs.end_offset_for(epoch, end) else {
             return Ok(None);
         };
-        // Compaction keeps the last batch of an epoch, so a gap at the start of the log belongs to
-        // the epoch of the batch after it.
+        // Compaction keeps the last batch of every epoch, so an older epoch cannot end within a gap
+        // at the start of the log. It ends at the log start offset.
         if is_older_than_all
             && epoch_end.end_offset > start
             && self.is_gap(start..epoch_end.end_offset)?
@@ -74,7 +74,8 @@ impl PartitionLog {
     }
 
     /// Rebuilds the leader epochs when the checkpoint is lost and some batches are corrupt.
-    /// Scrubbing compares batches with the epoch cache, so an empty cache is installed meanwhile.
+    /// Installs an empty epoch cache first, because the scrub that locates the corruption reads the
+    /// cache.
     fn read_epochs_skipping_corruption(&mut self) -> Result<LeaderEpochs, LogError> {
         self.epochs = Some(Box::default());
         let loaded = self.retry_skipping_corruption(|log| log.read_epochs(log.log_end));

@@ -59,8 +59,9 @@ impl PartitionLog {
         Ok(aborted)
     }
 
-    /// Fails if `offsets` may contain records of a transaction that is open where a corrupt range
-    /// begins. Its marker may be in that range, so its outcome is unknown until the repair.
+    /// Fails if `offsets` may contain records of a transaction that is still open at the start of a
+    /// corrupt range. The transaction's marker may be in that range, so its outcome is unknown
+    /// until the range is repaired.
     fn check_markers_readable(&mut self, offsets: &Range<Offset>) -> Result<(), LogError> {
         let later = self.corrupt_ranges.iter();
         let later = later.filter(|range| range.offsets.start > offsets.start);
@@ -170,9 +171,9 @@ impl PartitionLog {
     /// Detects lost transaction indexes in the first `count` segments and marks them for a rebuild.
     /// Returns whether any was marked.
     ///
-    /// A segment without aborted transactions normally has no transaction index, so only segments
-    /// that have also lost their offset index are checked for abort markers. A placeholder file
-    /// keeps the mark if the process dies after the offset index was rebuilt.
+    /// A missing transaction index normally means that the segment has no aborted transactions. A
+    /// segment is therefore checked for abort markers only if its offset index is missing too. The
+    /// mark is a placeholder file, so it survives a crash after the offset index is rebuilt.
     pub(crate) fn mark_lost_indexes(&mut self, count: usize) -> Result<bool, LogError> {
         let mut has_marked = false;
         for index in self.first_live_segment()..count {

@@ -28,10 +28,10 @@ impl PartitionLog {
     /// Removes all records and leader epochs from `offset` on, including an empty epoch at the log
     /// end offset.
     ///
-    /// A batch that contains `offset` is removed entirely. A corrupt range that contains it keeps
-    /// all its bytes until it is repaired, because its batch boundaries are unknown. If no records
-    /// remain, those below the log start offset are removed too, because they could have a higher
-    /// epoch than the next batch in their segment.
+    /// If `offset` is inside a batch, the whole batch is removed. If it is inside a corrupt range,
+    /// the range keeps all its bytes until it is repaired, because its batch boundaries are
+    /// unknown. If the log becomes empty, the records below the log start offset are removed too,
+    /// because their epoch could be higher than that of the next appended batch.
     ///
     /// A checkpointed recovery point above `offset` is lowered first (blocking). After an error the
     /// log may have been truncated anyway, so check its offsets.
@@ -48,8 +48,8 @@ impl PartitionLog {
             return self.truncate_fully_and_start_at(offset, now);
         }
         if offset < self.cleaned_end() {
-            // Compaction removed records that were superseded by those now being truncated, so the
-            // whole log must be fetched again.
+            // The truncated records may have superseded older ones that compaction has already
+            // removed. To get those back, the whole log must be fetched again.
             return self.truncate_fully_and_start_at(self.log_start, now);
         }
         self.ensure_writer()?;
@@ -115,7 +115,7 @@ impl PartitionLog {
                     .header_of(&location)
                     .map_or(offset, |header| header.base_offset);
                 let end = match base > offset && self.corrupt_range_at(offset).is_none() {
-                    // The gap may stem from a corrupt base offset, so it is fetched again.
+                    // A corrupt base offset may have caused this gap, so truncate before it.
                     true => self.find_end_before(location.segment, location.position, offset)?,
                     false => base,
                 };
@@ -137,7 +137,7 @@ impl PartitionLog {
     }
 
     /// Returns the truncation position for an offset in a corrupt range: the start of the range if
-    /// the offset is its first, and otherwise its end.
+    /// the range begins at `offset`, and otherwise its end.
     fn locate_in_corrupt_range(&self, offset: Offset) -> Option<crate::read::BatchLocation> {
         let range = self.corrupt_range_at(offset)?;
         let (segment, _) = self.segment_at(range.segment)?;
@@ -220,8 +220,8 @@ impl PartitionLog {
         Ok(())
     }
 
-    /// Deletes all segments and restarts the log at `offset`, even if a crash restores some of
-    /// them. The files are removed after `file.delete.delay.ms`.
+    /// Deletes all segments and restarts the log at `offset`. The new start offset holds even if a
+    /// crash restores some segments. The files are removed after `file.delete.delay.ms`.
     pub fn truncate_fully_and_start_at(
         &mut self,
         offset: Offset,

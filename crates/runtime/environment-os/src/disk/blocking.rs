@@ -2,7 +2,8 @@
 
 use tokio::runtime::{Handle, RuntimeFlavor};
 
-/// Runs `flush`. On a data thread, the other tasks are first moved to a replacement thread.
+/// Runs `flush`. On a data thread (a worker of the multi-threaded runtime), first moves the
+/// worker's other tasks to a new thread.
 pub(super) fn run_blocking<T>(flush: impl FnOnce() -> T) -> T {
     match Handle::try_current().map(|runtime| runtime.runtime_flavor()) {
         Ok(RuntimeFlavor::MultiThread) => tokio::task::block_in_place(flush),
@@ -20,7 +21,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn other_tasks_run_while_the_only_data_thread_flushes() {
+    fn blocking_flush_does_not_stall_other_tasks() {
         let runtime = Builder::new_multi_thread().worker_threads(1).build();
         let runtime = runtime.expect("a runtime");
         let flush = runtime.spawn(async {
@@ -33,7 +34,7 @@ mod tests {
     }
 
     #[test]
-    fn control_thread_flushes_directly() {
+    fn run_blocking_works_on_single_threaded_runtime() {
         let runtime = Builder::new_current_thread().build().expect("a runtime");
         assert_eq!(runtime.block_on(async { run_blocking(|| 1) }), 1);
     }

@@ -21,7 +21,7 @@ use crate::ReloadableTls;
 /// Buffer size of an in-process connection, in bytes per direction.
 const MEMORY_STREAM_BYTES: usize = 64 << 10;
 
-/// Minimum time between two warnings about the same phase and endpoint.
+/// Minimum time between two warnings about the same endpoint and connection phase.
 const WARNING_INTERVAL: Duration = Duration::from_secs(60);
 
 /// The phase of connection setup that failed.
@@ -32,7 +32,7 @@ enum Phase {
     Login,
 }
 
-/// The dialer of a process and the rate limits of its connection warnings.
+/// Holds the process's dialer and rate-limits warnings about failed connections.
 pub(super) struct Connector {
     pub(super) dialer: Dialer,
     last_warnings: Mutex<BTreeMap<(Endpoint, Phase), Instant>>,

@@ -99,7 +99,8 @@ impl BoundListener {
         self.address
     }
 
-    /// Routes this process's calls to `endpoint` to this listener through memory.
+    /// Makes calls from this process to `endpoint` reach this listener in memory instead of over
+    /// TCP.
     pub fn add_alias(&mut self, endpoint: Endpoint) {
         self.aliases.push(endpoint);
     }

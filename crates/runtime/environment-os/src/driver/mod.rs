@@ -217,7 +217,7 @@ impl Driver {
         self.shared.execute(node, &mut out, None);
     }
 
-    /// Stops the nodes in order, waiting for [`Output::Stopped`] from each, then closes the
+    /// Stops the nodes one at a time, waiting for [`Output::Stopped`] from each, then closes the
     /// connections once their responses are sent. Anything still running after `grace` is aborted.
     /// Returns whether the shutdown was clean.
     pub fn stop(self, grace: Duration) -> bool {

@@ -251,8 +251,8 @@ impl PeerTask {
         let now = self.shared.now().instant;
         let wait = self.machine.deadline().since(now).min(SLEEP_MAX);
         if wait.is_zero() && !self.machine.is_expired(now) {
-            // A timer set to the current time always fires one tick late and would be reset
-            // forever.
+            // Handle the deadline now. A zero-length timer would fire only on the next tick, and
+            // every poll would reset it before then.
             self.machine.on_deadline(now);
             return true;
         }

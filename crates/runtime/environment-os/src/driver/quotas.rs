@@ -385,7 +385,7 @@ mod tests {
     }
 
     #[test]
-    fn per_ip_limit_honors_overrides_and_counts_brokers_separately() {
+    fn per_ip_limit_rejects_excess_connections() {
         let quota = Quota {
             per_ip: 1,
             per_ip_overrides: [("127.0.0.2".to_owned(), 2), ("broker2".to_owned(), 0)].into(),

@@ -121,8 +121,8 @@ fn initial_authentication_state(stream: &Stream, has_sasl: bool) -> Authenticati
     }
 }
 
-/// Whether anyone could have opened this connection. The log lines of such connections are rate
-/// limited.
+/// Returns whether the client is anonymous or has yet to authenticate. Log lines about such
+/// connections are rate limited.
 fn is_unauthenticated(info: &ConnectionInfo) -> bool {
     match info.login {
         AuthenticationState::Pending => true,
@@ -273,8 +273,8 @@ impl ConnectionTask {
             if !is_due && self.machine.deadline() < self.sleeps_until {
                 let now = self.shared.now().instant;
                 let wait = self.machine.deadline().since(now).min(SLEEP_MAX);
-                // Never store a time after the deadline. If the deadline has passed, that would
-                // reset the timer on every wakeup.
+                // Cap this at the deadline. Otherwise, once the deadline has passed, the check
+                // above would reset the timer on every wakeup.
                 self.sleeps_until = self.machine.deadline().min(now + wait);
                 self.sleep
                     .as_mut()

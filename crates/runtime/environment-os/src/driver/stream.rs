@@ -228,8 +228,8 @@ fn poll_copy(
     writer: &FrameWriter,
     is_copied: impl Fn(&FileRange) -> bool,
 ) -> Poll<io::Result<u64>> {
-    // Flush first, because any bytes that the stream does not accept must be read from the file
-    // again.
+    // Flush first to make room in the stream. Any bytes that it does not accept would have to be
+    // read from the file again.
     ready!(Pin::new(&mut *stream).poll_flush(cx))?;
     COPIED.with_borrow_mut(|buffer| {
         let len = writer.copy_front(buffer, is_copied)?;

@@ -312,7 +312,7 @@ fn invalid_request_closes_connection_after_earlier_responses() {
 }
 
 #[test]
-fn slow_reader_and_partial_frame_do_not_block_other_clients() {
+fn slow_clients_do_not_block_other_clients() {
     let fixture = start_fixture(DriverSettings::default());
     let mut half = fixture.dial();
     half.write_all(&framed(&request(b'e', 1, 100_000))[..60_000])
@@ -427,7 +427,7 @@ fn idle_connection_is_closed() {
 }
 
 #[test]
-fn requests_above_memory_limit_wait_and_then_complete() {
+fn requests_above_memory_limit_eventually_complete() {
     let settings = DriverSettings {
         request_bytes_in_flight_max: 300_000,
         ..DriverSettings::default()
@@ -455,7 +455,7 @@ fn requests_above_memory_limit_wait_and_then_complete() {
 }
 
 #[test]
-fn calls_work_over_tcp_and_in_memory_and_report_failures() {
+fn driver_reports_outcome_of_tcp_and_in_memory_calls() {
     let fixture = start_fixture(DriverSettings::default());
     let mut expected = Vec::new();
     for (id, lane, host, port) in [
@@ -584,7 +584,7 @@ impl Job for FlakyDirectory {
 }
 
 #[test]
-fn flushes_and_jobs_wait_for_file_descriptors() {
+fn disk_jobs_are_retried_when_out_of_file_descriptors() {
     const ENFILE: i32 = 23;
     const EMFILE: i32 = 24;
     let fixture = start_fixture(DriverSettings::default());

@@ -1,5 +1,5 @@
 //! Loads file ranges into the page cache before they are sent. The reads run in a thread pool, so a
-//! slow disk delays only the connections that need it.
+//! slow disk delays only the connections that read from that disk.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};

@@ -50,7 +50,7 @@ impl Peer {
         }
     }
 
-    /// Takes the reason for the last authentication failure, worded to complete a log message.
+    /// Takes the reason for the last authentication failure, as a clause for a log message.
     pub fn take_authentication_error(&mut self) -> Option<String> {
         self.authentication_error.take()
     }

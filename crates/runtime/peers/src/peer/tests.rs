@@ -136,7 +136,7 @@ fn connected_peer(cache: &VersionCache, first: Call) -> Peer {
 }
 
 #[test]
-fn request_waits_for_api_versions_and_uses_highest_common_version() {
+fn request_uses_highest_version_supported_by_both_sides() {
     let cache = VersionCache::default();
     let mut peer = connected_peer(&cache, heartbeat(1, None));
     assert_eq!(drain_requests(&mut peer), [(ApiKey::ApiVersions, 3, 1)]);
@@ -161,7 +161,7 @@ fn new_connection_uses_cached_versions() {
 }
 
 #[test]
-fn first_connection_uses_version_guaranteed_by_metadata_level() {
+fn first_request_uses_api_version_guaranteed_by_metadata_version() {
     let mut peer = connected_peer(
         &VersionCache::default(),
         heartbeat(1, Some(MetadataVersion(29))),
@@ -249,7 +249,7 @@ fn call_timeout_closes_connection() {
 }
 
 #[test]
-fn refused_dial_fails_queued_calls_and_next_call_redials() {
+fn refused_connection_fails_queued_calls() {
     let mut peer = peer(Limits::default(), &VersionCache::default());
     let deadline = NOW + Duration::from_secs(5);
     peer.call(NOW, call(1, 1, deadline));
@@ -282,7 +282,7 @@ fn dial_is_abandoned_after_timeout() {
 }
 
 #[test]
-fn disconnect_fails_calls_and_idle_connection_is_closed() {
+fn connection_ends_on_disconnect_or_idle_timeout() {
     let mut peer = peer_with_two_calls();
     peer.on_disconnected();
     assert_eq!(
@@ -335,7 +335,7 @@ fn authenticating_peer() -> (Peer, i32) {
 }
 
 #[test]
-fn calls_wait_for_authentication_and_reauthentication_is_scheduled() {
+fn calls_wait_for_authentication() {
     use protocol::messages::sasl_authenticate::SaslAuthenticateResponse;
     let (mut peer, id) = authenticating_peer();
     let success = SaslAuthenticateResponse {
@@ -355,7 +355,7 @@ fn calls_wait_for_authentication_and_reauthentication_is_scheduled() {
 }
 
 #[test]
-fn failed_authentication_fails_calls_and_reports_reason() {
+fn failed_authentication_fails_queued_calls() {
     use protocol::messages::sasl_authenticate::SaslAuthenticateResponse;
     let (mut peer, id) = authenticating_peer();
     let failure = SaslAuthenticateResponse {
@@ -407,7 +407,7 @@ fn large_response_that_keeps_arriving_does_not_time_out() {
 }
 
 #[test]
-fn trickling_response_times_out_and_the_next_call_dials_again() {
+fn very_slow_response_times_out() {
     let (mut peer, now) = receive_slowly(Lane::Fetch, 100);
     assert_eq!(now, NOW + SECOND);
     assert_eq!(outcomes(&mut peer), [(1, Err(CallError::TimedOut))]);
@@ -417,7 +417,7 @@ fn trickling_response_times_out_and_the_next_call_dials_again() {
 }
 
 #[test]
-fn transfers_do_not_extend_a_control_call() {
+fn transfer_progress_does_not_extend_control_call_timeout() {
     let (mut peer, now) = receive_slowly(Lane::Control, 10 << 10);
     assert_eq!(now, NOW + SECOND);
     assert_eq!(outcomes(&mut peer), [(1, Err(CallError::TimedOut))]);
@@ -440,7 +440,7 @@ fn sending_a_large_request_extends_only_its_own_timeout() {
 }
 
 #[test]
-fn connection_setup_does_not_use_up_the_timeout_of_a_request() {
+fn request_timeout_restarts_after_connection_setup() {
     let mut peer = peer(Limits::default(), &VersionCache::default());
     peer.call(NOW, heartbeat(1, None));
     assert_eq!(peer.next_action(NOW), PeerAction::Dial);
@@ -451,7 +451,7 @@ fn connection_setup_does_not_use_up_the_timeout_of_a_request() {
 }
 
 #[test]
-fn dial_continues_after_call_timeout_and_serves_next_call() {
+fn connection_attempt_continues_after_call_times_out() {
     let mut peer = peer(Limits::default(), &VersionCache::default());
     peer.call(NOW, call(1, 11, NOW + SECOND));
     assert_eq!(peer.next_action(NOW), PeerAction::Dial);

@@ -60,7 +60,7 @@ impl Connection {
             .then(|| (Traffic::of(&self.info, received), missing))
     }
 
-    /// Reduces the charge of the request in slot `index` to at most `held_bytes`.
+    /// Reduces the memory charged for the request in slot `index` to at most `held_bytes`.
     pub(super) fn reduce_charge(&mut self, index: usize, held_bytes: usize) {
         let Some(slot) = self.slots.get_mut(index) else {
             return;

@@ -91,7 +91,7 @@ fn responses_are_sent_in_request_order() {
 }
 
 #[test]
-fn close_reply_waits_for_earlier_responses_and_drops_later_ones() {
+fn only_responses_before_close_reply_are_sent() {
     let mut connection = connection(Limits::default(), &large_budget());
     feed(&mut connection, &request(9).repeat(3), &mut Vec::new());
     connection.complete(1, Reply::Close("no".into()));
@@ -141,7 +141,7 @@ fn request_waits_for_earlier_requests_of_other_apis() {
 }
 
 #[test]
-fn dropping_connection_releases_memory_of_blocked_request() {
+fn dropping_connection_releases_memory_of_queued_request() {
     let budget = large_budget();
     let mut connection = connection(Limits::default(), &budget);
     let bytes = [request_of(ApiKey::JoinGroup), request(50_000)].concat();
@@ -152,7 +152,7 @@ fn dropping_connection_releases_memory_of_blocked_request() {
 }
 
 #[test]
-fn close_reason_names_foreign_protocol() {
+fn close_reason_identifies_non_kafka_protocol() {
     let unlimited = Limits {
         request_bytes_max: usize::MAX,
         ..Limits::default()
@@ -303,7 +303,7 @@ fn exhausted_budget_admits_small_requests_and_one_large_request() {
 }
 
 #[test]
-fn idle_or_stalled_connection_closes_unless_response_is_pending() {
+fn inactive_connection_is_closed_unless_response_is_pending() {
     let limits = Limits {
         idle_timeout: Duration::from_secs(60),
         ..Limits::default()
@@ -392,7 +392,7 @@ fn exhausted_budget() -> (Arc<Budget>, Vec<Connection>) {
 }
 
 #[test]
-fn only_cluster_requests_are_read_when_clients_hold_all_memory() {
+fn only_inter_broker_requests_are_read_when_clients_hold_all_memory() {
     let (budget, _producers) = exhausted_budget();
     for (api, privileged, is_read) in [
         (ApiKey::Fetch, true, true),
@@ -409,7 +409,7 @@ fn only_cluster_requests_are_read_when_clients_hold_all_memory() {
 }
 
 #[test]
-fn cluster_reserve_is_bounded() {
+fn memory_reserved_for_inter_broker_requests_is_bounded() {
     let (budget, _producers) = exhausted_budget();
     let mut followers: Vec<_> = (0..3)
         .map(|_| send_large(&budget, ApiKey::Fetch, true))
@@ -421,7 +421,7 @@ fn cluster_reserve_is_bounded() {
 }
 
 #[test]
-fn overdraft_covers_one_request_of_a_pipeline() {
+fn only_one_pipelined_request_may_exceed_memory_limit() {
     let budget = Arc::new(Budget::new(1));
     let mut connection = connection(Limits::default(), &budget);
     let mut requests = Vec::new();
@@ -430,7 +430,7 @@ fn overdraft_covers_one_request_of_a_pipeline() {
 }
 
 #[test]
-fn parked_request_releases_its_memory_and_overdraft() {
+fn delayed_request_releases_memory_once_its_buffer_is_dropped() {
     let (budget, mut producers) = exhausted_budget();
     for producer in &mut producers {
         producer.complete(0, Reply::Parked { held_bytes: 100 });

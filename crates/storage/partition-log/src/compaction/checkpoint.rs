@@ -28,7 +28,7 @@ impl DirectoryState {
         })
     }
 
-    /// Gives a log an entry if it has none, without marking any record as clean.
+    /// Adds a checkpoint entry for a log that has none, without marking any record as clean.
     pub(super) fn ensure_cleaner_entry(&self, partition: &TopicPartition) -> Result<(), LogError> {
         self.cleaner_offsets
             .update(self, partition, |cleaned| cleaned.or(Some(Offset::ZERO)))

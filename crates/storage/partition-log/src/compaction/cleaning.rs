@@ -62,7 +62,8 @@ pub struct Cleaning {
     /// The dirty offset range.
     pub(super) range: Range<Offset>,
     pub(super) filter: BatchFilter,
-    /// Legacy tombstones are retained in segments that were appended to after this time.
+    /// Tombstones in legacy message formats are retained if their segment's last append is later
+    /// than this time.
     pub(super) old_tombstones_since: Timestamp,
     /// The log's truncation counter when the cleaning began.
     pub(super) truncations: u64,
@@ -87,7 +88,7 @@ pub(super) struct CleaningState {
     /// Aborted transactions for the second pass.
     pub(super) aborted: Vec<AbortedTransaction>,
     pub(super) groups: Vec<Range<usize>>,
-    /// The bases of replaced segments whose files the next step removes.
+    /// Base offsets of the replaced segments. The next step removes their files.
     pub(super) replaced: Vec<Offset>,
     pub(super) totals: CleaningStats,
     /// Bytes read and written since progress was last reported.

@@ -124,8 +124,8 @@ impl BatchFilter {
     }
 
     /// Returns whether a batch is the first or last of its leader epoch. Such batches are retained
-    /// because a new replica derives epoch start offsets from them. With a start offset that is too
-    /// high, that replica, as leader, would let followers keep uncommitted records.
+    /// because a new replica derives epoch start offsets from them. If it derived too high an
+    /// offset and became leader, its followers would keep uncommitted records.
     fn is_at_epoch_boundary(&self, header: &BatchHeader) -> bool {
         let is_boundary = |offset| self.epoch_boundaries.binary_search(&offset).is_ok();
         is_boundary(header.base_offset) || is_boundary(header.next_offset())

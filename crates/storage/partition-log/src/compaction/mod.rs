@@ -69,7 +69,7 @@ impl PartitionLog {
             && self.next_delete_horizon.is_some_and(|at| at <= wall);
         let sizes = self.segments.iter().map(|it| (it.base, it.size));
         let candidate = selection::cleanable(from, end, active, sizes.clone()).or_else(|| {
-            // Nothing is dirty, so the last clean segment is read again to find the tombstones.
+            // Nothing is dirty. If tombstones have expired, clean from the last clean segment.
             let mut bases = self.segments.iter().rev().map(|segment| segment.base);
             let last_clean_base = bases.find(|base| has_expired_tombstones && *base < from)?;
             let candidate = selection::cleanable(last_clean_base, end, active, sizes)?;

@@ -72,9 +72,9 @@ impl OffsetMap {
         (usize::try_from(index).unwrap_or(0), hash)
     }
 
-    /// Loads the slots for a batch's keys into the CPU cache. Doing this in a tight loop lets the
-    /// CPU overlap the cache misses, which individual lookups would incur one at a time. Compressed
-    /// batches are skipped to avoid decompressing them twice.
+    /// Loads the slots for a batch's keys into the CPU cache. A tight loop lets the CPU handle the
+    /// cache misses in parallel instead of one per lookup. Compressed batches are skipped to avoid
+    /// decompressing them twice.
     pub(super) fn prefetch(&self, batch: &Batch) {
         if self.slots.len() < PREFETCH_SLOTS_MIN || batch.header().is_compressed() {
             return;

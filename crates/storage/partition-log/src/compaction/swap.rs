@@ -90,8 +90,8 @@ impl PartitionLog {
         Ok(Cleaning::new(inputs))
     }
 
-    /// Returns the offsets at which epochs start. That includes the log start offset, because a
-    /// follower may still have an older epoch below it.
+    /// Returns the nonzero epoch start offsets. An epoch that starts at the log start offset is
+    /// included, because a follower may still have an older epoch below that offset.
     fn epoch_boundaries(&mut self) -> Result<Vec<Offset>, LogError> {
         let starts = self.epochs()?.entries().iter().map(|it| it.start_offset);
         Ok(starts.filter(|start| *start > Offset::ZERO).collect())

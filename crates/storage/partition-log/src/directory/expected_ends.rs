@@ -15,9 +15,9 @@ use crate::names::DirectoryKind;
 pub(super) struct ExpectedEnds(Mutex<BTreeMap<TopicPartition, Offset>>);
 
 impl ExpectedEnds {
-    /// Derives the expected offsets from the checkpoints. After a machine crash nothing is
-    /// expected, because records below the high watermark may never have been flushed; the broker's
-    /// registration tells the controller about that.
+    /// Derives the expected log end offsets from the checkpoints. There are none after a machine
+    /// crash, because records below the high watermark may not have been flushed. In that case the
+    /// broker reports the unclean shutdown when it registers.
     pub(super) fn new(restart: Restart, checkpoints: [&[(TopicPartition, Offset)]; 2]) -> Self {
         let mut ends = BTreeMap::new();
         if restart != Restart::Unclean {

@@ -13,8 +13,8 @@ use crate::text_files::{find_property, write_properties};
 
 const PENDING_REGISTRATION: &str = ".highwater-asked";
 
-/// Stores the registration along with the previous broker epoch. If the broker epoch differs at the
-/// next start, the registration was completed.
+/// Stores the registration along with the previous broker epoch. A different broker epoch at the
+/// next startup means that the registration succeeded.
 pub(super) fn write(
     disk: &dyn Disk,
     path: &Path,

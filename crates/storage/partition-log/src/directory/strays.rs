@@ -30,7 +30,8 @@ struct Stray {
     partition: PartitionIndex,
     /// `None` if `partition.metadata` is missing. No metadata record can then match the directory.
     topic_id: Option<TopicId>,
-    /// When the directory became stray. Without a state file, this is `None` until the first check.
+    /// When the directory became stray. If it has no state file, this is `None` until the first
+    /// retention check.
     since: Option<Timestamp>,
     /// Whether a metadata record removed the topic or this replica.
     removed: bool,

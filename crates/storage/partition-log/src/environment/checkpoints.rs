@@ -47,10 +47,11 @@ pub(crate) struct LogOffsets {
     pub(crate) state: LogState,
 }
 
-/// Whether a log is open, which prevents a clean shutdown.
+/// Whether a log is open. An open log prevents a clean shutdown.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub(crate) enum LogState {
-    /// Not opened in this run, so it is clean only if the previous shutdown was.
+    /// The log has not been opened in this run. It counts as cleanly closed only if the previous
+    /// shutdown was clean.
     #[default]
     Unopened,
     /// Open, and may have unflushed records.
@@ -187,9 +188,9 @@ impl DirectoryState {
         self.write_unless_guaranteed(Kind::RecoveryPoints, partition, |it| it <= Some(offset))
     }
 
-    /// Durably sets the log start offset before a log is emptied. If the checkpoint were lower, the
-    /// log could end at that lower offset after a crash. If it were higher, a restart would hide
-    /// newly appended records.
+    /// Durably sets the log start offset before a log is emptied. With a lower value in the
+    /// checkpoint, a crash could move the log end offset back to that value. With a higher one, a
+    /// restart would hide newly appended records.
     pub(crate) fn set_log_start(
         &self,
         partition: &TopicPartition,
@@ -328,7 +329,8 @@ impl DirectoryState {
         file.replace(self, |_| Some(self.checkpoints.current_offsets(kind)))
     }
 
-    /// Writes a file unless its entry for `partition` is certain to satisfy `condition`.
+    /// Writes a checkpoint file, unless the entry for `partition` already satisfies `condition`
+    /// both on disk and in any write in flight.
     fn write_unless_guaranteed(
         &self,
         kind: Kind,

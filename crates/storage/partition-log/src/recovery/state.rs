@@ -19,8 +19,8 @@ pub(super) struct RecoveryState {
 }
 
 impl RecoveryState {
-    /// Replaces the epochs in a range with the checkpointed ones, because the batches they were
-    /// read from turned out to be at the wrong position.
+    /// Replaces the epochs in `range` with those from the checkpoint. Used when the batches in that
+    /// range turn out to have been written to the wrong position.
     pub(super) fn reset_epochs_within(&mut self, range: &Range<Offset>, next_epoch: LeaderEpoch) {
         self.epochs.truncate_from_end(range.start);
         self.restore_epochs_within(range, next_epoch);

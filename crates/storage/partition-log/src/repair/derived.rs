@@ -71,7 +71,7 @@ impl PartitionLog {
         if !self.is_cleaned_to(self.segment_base(index).next()) {
             return self.producers_at_segment(index, live, producers);
         }
-        // A snapshot may list an open transaction whose marker compaction has removed since.
+        // Replay without snapshots: they may list an open transaction whose marker was compacted.
         for earlier in live..index {
             self.replay_segment(earlier, Offset::MAX, &mut producers)?;
         }
@@ -96,8 +96,9 @@ impl PartitionLog {
         self.replace_aborted(index, &entries)
     }
 
-    /// Removes the snapshots above `stale.start` and below `stale.end`, then writes `snapshots`.
-    /// In the other order, a replay after a crash would stop at a new snapshot and keep stale ones.
+    /// Removes the snapshots above `stale.start` and below `stale.end`, then writes `snapshots`. If
+    /// the order were reversed, the replay after a crash would stop at a new snapshot and leave the
+    /// stale ones in place.
     fn replace_snapshots(
         &mut self,
         stale: Range<Offset>,

@@ -66,7 +66,7 @@ fn delayed_checkpoint_does_not_undo_truncation() {
 }
 
 #[test]
-fn truncation_overwrites_checkpoint_in_flight() {
+fn truncation_lowers_offset_written_by_concurrent_checkpoint() {
     for file in [HIGH_WATERMARKS, RECOVERY_POINTS] {
         let (mut fixture, _) = with_pending_checkpoint();
         let (gate, directory) = (fixture.disk.gate.clone(), fixture.directory.take().unwrap());

@@ -231,8 +231,8 @@ impl Model {
         all.collect()
     }
 
-    /// Applies a cleaning that maps the keys below offset `below` and rewrites the batches below
-    /// `copied`.
+    /// Models a cleaning that builds its offset map up to offset `below` and rewrites the batches
+    /// up to offset `copied`.
     fn clean(&mut self, below: i64, copied: i64, now: i64, retention: i64) {
         let mut newest = BTreeMap::new();
         for (offset, (key, _)) in self.records().range(..below) {

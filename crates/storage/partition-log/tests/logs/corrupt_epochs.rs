@@ -48,7 +48,7 @@ fn latest_epoch(fixture: &mut Fixture) -> LeaderEpoch {
 }
 
 #[test]
-fn epoch_higher_than_following_batches_is_corrupt() {
+fn batch_with_higher_epoch_than_following_batches_is_corrupt() {
     let mut intact = log_with_epochs();
     for (batch, epoch) in EPOCHS.into_iter().enumerate().take(EPOCHS.len() - 1) {
         let mut fixture = log_with_epochs();
@@ -82,7 +82,7 @@ fn epoch_of_last_flushed_batch_is_checked_against_checkpoint() {
 }
 
 #[test]
-fn lowered_epoch_does_not_mark_preceding_batch_corrupt() {
+fn corrupt_lower_epoch_does_not_invalidate_preceding_batch() {
     let mut fixture = log_with_epochs();
     fixture.crash_process();
     overwrite_epoch(&fixture, 21, 4);

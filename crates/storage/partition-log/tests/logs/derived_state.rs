@@ -124,7 +124,7 @@ fn malformed_transaction_index_is_rebuilt() {
 }
 
 #[test]
-fn truncation_does_not_preserve_malformed_transaction_index() {
+fn malformed_transaction_index_is_rebuilt_after_truncation() {
     let mut fixture = transactional_log();
     let mut expected = aborted_transactions(&mut fixture);
     let path = segment_path(0, "txnindex");
@@ -166,7 +166,7 @@ fn repair_restores_transactions_and_producers() {
     let mut intact = transactional_log();
     let expected = (aborted_transactions(&mut intact), producers(&mut intact));
     for offset in (0..END).step_by(7) {
-        // Recovery derives the state without the corrupt batches; scrubbing finds them afterwards.
+        // Test both corruption found by recovery and corruption found later by a scrub.
         for (is_recovered, count) in [(true, 1), (true, 3), (false, 3)] {
             let case = format!("offset {offset}, {count} batches, recovered: {is_recovered}");
             let mut fixture = transactional_log();

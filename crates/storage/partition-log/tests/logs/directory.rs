@@ -41,7 +41,7 @@ fn locked_or_foreign_log_directory_is_rejected() {
 }
 
 #[test]
-fn deleted_log_is_removed_later_and_successor_starts_empty() {
+fn log_recreated_after_deletion_starts_empty() {
     let mut fixture = Fixture::new(small_config());
     fill(&mut fixture, 40);
     let now = fixture.now;
@@ -105,7 +105,7 @@ fn recreated_topic_does_not_inherit_records() {
 }
 
 #[test]
-fn stray_log_is_kept_until_topic_is_deleted_and_retention_expires() {
+fn stray_log_is_kept_for_retention_time_after_topic_deletion() {
     const KEPT_MS: i64 = 7 * 86_400_000;
     let strays = |fixture: &Fixture| {
         let names = fixture.disk.names(Path::new(ROOT));

@@ -369,7 +369,7 @@ impl Broker {
 
 #[test]
 #[ignore = "needs Java and Kafka's jars"]
-fn kafka_and_highwater_take_over_each_others_log_directory() {
+fn log_directory_is_interchangeable_with_kafka() {
     let home = tempfile::tempdir().unwrap();
     let kafka = Kafka::new(home.path());
     let root = home.path().join("logs");

@@ -41,7 +41,7 @@ fn lost_indexes_are_rebuilt() {
     }
 }
 
-/// Computes the content of an unflushed time index after a crash.
+/// Simulates the effect of a crash on the content of an unflushed time index.
 type IndexFault = fn(&[u8]) -> Vec<u8>;
 
 #[test]
@@ -233,7 +233,7 @@ fn random_file_corruption_causes_no_panic_or_wrong_record() {
 
 /// A leader that wrote nothing becomes a follower, and fetches records of an earlier epoch.
 #[test]
-fn empty_epoch_does_not_reappear_after_append_in_earlier_epoch() {
+fn epoch_without_records_is_dropped_by_append_in_earlier_epoch() {
     let mut fixture = Fixture::new(small_config());
     fixture.append(2, &["first"]);
     fixture.log().assign_epoch(LeaderEpoch(3)).unwrap();
@@ -248,7 +248,7 @@ fn empty_epoch_does_not_reappear_after_append_in_earlier_epoch() {
 /// Without a producer snapshot, the state is loaded from the batches, which hits corruption that no
 /// scrub has found yet.
 #[test]
-fn cleanly_closed_log_loads_producers_despite_corruption() {
+fn producer_state_loads_despite_corruption_after_clean_shutdown() {
     let mut fixture = Fixture::new(small_config());
     for number in 0..8 {
         fixture.append(1, &[&format!("{number}-{}", "x".repeat(60))]);
@@ -271,7 +271,7 @@ fn cleanly_closed_log_loads_producers_despite_corruption() {
 /// A replica cannot lead or follow without its leader epochs. If the checkpoint is lost and a batch
 /// is corrupt, the epochs are derived from the intact batches.
 #[test]
-fn epochs_are_rebuilt_from_batches_around_corruption() {
+fn leader_epochs_are_rebuilt_from_intact_batches_of_corrupt_log() {
     let mut fixture = Fixture::new(small_config());
     for number in 0..8 {
         fixture.append(1 + number / 4, &[&format!("{number}-{}", "x".repeat(60))]);

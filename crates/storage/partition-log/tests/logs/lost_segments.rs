@@ -93,7 +93,7 @@ fn recreated_log_ignores_checkpoints_of_deleted_log() {
 }
 
 #[test]
-fn truncating_into_lost_segment_ends_log_at_previous_segment() {
+fn truncation_inside_lost_segment_falls_back_to_previous_segment() {
     let mut fixture = flushed_log(40);
     let gap = segment_bases(&fixture)[1];
     fixture.close_clean();
@@ -112,7 +112,7 @@ fn truncating_into_lost_segment_ends_log_at_previous_segment() {
 }
 
 #[test]
-fn log_assigned_after_startup_ignores_old_checkpoints() {
+fn replica_assigned_after_startup_is_not_reported_as_lost() {
     let mut fixture = flushed_log(40);
     fixture.close_clean();
     fixture.disk.remove_dir_all(&log_path()).unwrap();

@@ -96,7 +96,7 @@ fn recovery_detects_misplaced_batches_by_their_offsets() {
 /// The last flushed batches are written to an earlier position in the file, so recovery could
 /// mistake that position for the end of the log.
 #[test]
-fn misdirected_tail_does_not_truncate_flushed_records() {
+fn misdirected_write_of_last_batches_loses_no_flushed_records() {
     let mut intact = flushed_log(38);
     let values = intact.values();
     let path = segment_path(segment_bases(&intact).last().copied().unwrap(), "log");
@@ -146,8 +146,8 @@ fn misdirected_tail_does_not_truncate_flushed_records() {
     }
 }
 
-/// Recovery could mistake the wrongly positioned batches for the end of the flushed data, although
-/// more records were appended after their intended position.
+/// Recovery could mistake the misplaced batches for the end of the flushed data, and drop the
+/// records that were appended after the misdirected write.
 #[test]
 fn records_after_misdirected_write_survive_process_crash() {
     let mut intact = flushed_log(38);
@@ -161,8 +161,8 @@ fn records_after_misdirected_write_survive_process_crash() {
     {
         for to in (0..content.len()).step_by(37) {
             let len = (content.len() - from).min(content.len() - to);
-            // Skip moves that omit only a batch's final zero byte, because the next batch's first
-            // byte would complete it.
+            // Skip writes that cover all of a batch except its final zero byte. The zero that
+            // starts the next batch would make it valid.
             if from.abs_diff(to) < len || (from + len) % 145 == 144 {
                 continue;
             }
@@ -194,10 +194,10 @@ fn records_after_misdirected_write_survive_process_crash() {
     }
 }
 
-/// The CRC does not cover the base offset, which may survive while the rest is overwritten by
-/// another batch with the same record count.
+/// The CRC does not cover the base offset. A batch therefore still looks valid if everything after
+/// that field is overwritten by another batch with the same record count.
 #[test]
-fn batch_overwritten_after_its_base_offset_is_repaired() {
+fn batch_overwritten_except_for_base_offset_is_repaired() {
     let filled = || {
         let mut fixture = Fixture::new(small_config());
         for number in 0..24 {
@@ -275,7 +275,7 @@ fn corrupt_base_offset_of_last_batch_in_segment_is_repaired() {
 }
 
 #[test]
-fn truncating_into_offset_gap_ends_log_at_previous_batch() {
+fn truncation_inside_offset_gap_falls_back_to_previous_batch() {
     let mut fixture = flushed_log(2);
     let now = fixture.now;
     let later = read_batches(&mut flushed_log(40), Offset(40), Offset(42));

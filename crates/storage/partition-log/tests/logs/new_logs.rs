@@ -35,7 +35,7 @@ fn append(fixture: &Fixture, log: &mut PartitionLog) {
 }
 
 #[test]
-fn registered_new_logs_are_created_without_flush() {
+fn logs_registered_in_bulk_need_no_individual_flush() {
     let fixture = Fixture::new(small_config());
     let new_logs: Vec<_> = (1..50).map(|it| (partition_with_index(it), ID)).collect();
     let before = fixture.disk.sync_count();

@@ -127,7 +127,7 @@ fn expected(from: i64, end: i64) -> Vec<(i64, String)> {
 }
 
 #[test]
-fn legacy_messages_are_readable_and_new_batches_can_follow() {
+fn log_with_legacy_messages_and_v2_batches_is_readable() {
     for_each_format(|mut fixture, _| {
         fixture.open();
         assert!(!fixture.recovery.scanned);
@@ -188,7 +188,7 @@ fn follower_appends_legacy_messages_unchanged() {
 }
 
 #[test]
-fn corrupt_legacy_message_is_reported_and_rest_is_readable() {
+fn corrupt_legacy_message_does_not_affect_other_messages() {
     for_each_format(|mut fixture, _| {
         fixture.open();
         fixture.flush();

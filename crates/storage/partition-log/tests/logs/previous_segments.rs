@@ -61,7 +61,7 @@ fn old_segments_stay_readable_until_their_records_are_recopied() {
 }
 
 #[test]
-fn restarted_copy_keeps_all_previous_records() {
+fn old_segments_are_kept_when_copy_from_leader_restarts() {
     let (mut fixture, bases) = log_being_recopied();
     copy_up_to(&mut fixture, bases[2] + 2);
     let now = fixture.now;
@@ -86,7 +86,7 @@ fn corrupt_or_deleted_previous_segment_yields_no_wrong_records() {
 }
 
 #[test]
-fn finished_copy_leaves_no_previous_segments() {
+fn old_segments_are_removed_after_copy_from_leader_finishes() {
     let (mut fixture, _) = log_being_recopied();
     copy_up_to(&mut fixture, 80);
     let now = fixture.now;
@@ -103,7 +103,7 @@ fn finished_copy_leaves_no_previous_segments() {
 
 /// A leader that has restarted can report a high watermark far below its committed records.
 #[test]
-fn copy_that_finishes_early_keeps_remaining_previous_segments() {
+fn old_segments_are_kept_if_copy_from_leader_finishes_early() {
     let (mut fixture, bases) = log_being_recopied();
     copy_up_to(&mut fixture, bases[2] + 2);
     fixture.log().finish_copy().unwrap();

@@ -91,7 +91,7 @@ fn read_respects_upper_offset_limit_and_log_bounds() {
 }
 
 #[test]
-fn read_fails_after_disk_error_while_sending_file() {
+fn disk_error_during_sendfile_fails_next_read() {
     let mut fixture = Fixture::new(small_config());
     fill(&mut fixture, 5);
     let has_failed = &fixture.disk.has_read_failure;

@@ -195,7 +195,7 @@ fn records_before_unknown_corruption_are_readable() {
 }
 
 #[test]
-fn lost_flushed_tail_is_reported_and_its_offsets_are_not_reused() {
+fn offsets_of_lost_flushed_records_are_not_reused() {
     for keep in [0, 1, 300, 700] {
         let mut fixture = Fixture::new(small_config());
         fill_with_pairs(&mut fixture, 10);
@@ -239,7 +239,7 @@ fn warm_restart_treats_invalid_bytes_mid_log_as_corruption() {
 }
 
 #[test]
-fn read_error_while_skipping_corruption_loses_no_intact_batch() {
+fn read_error_during_recovery_loses_no_intact_batch() {
     for failing_read in 1.. {
         let mut fixture = Fixture::new(small_config());
         fill_with_pairs(&mut fixture, 3);
@@ -295,7 +295,8 @@ fn epoch_starting_in_corrupt_batch_keeps_its_start_offset() {
     }
 }
 
-/// The log start offset is checkpointed periodically, but the epochs are written on every flush.
+/// The log start offset is checkpointed only periodically, so a crash can bring back deleted
+/// records whose epochs are no longer in the epoch checkpoint.
 #[test]
 fn records_that_reappear_after_crash_keep_their_leader_epochs() {
     let mut fixture = Fixture::new(small_config());

@@ -8,7 +8,7 @@ use types::{BrokerEpoch, ControllerEpoch, Offset};
 use crate::support::*;
 
 #[test]
-fn new_warm_clean_and_unclean_restarts_are_detected() {
+fn restart_kind_is_detected_from_shutdown_markers() {
     let mut fixture = Fixture::new(small_config());
     assert_eq!(fixture.directory().restart(), Restart::New);
     fixture

@@ -8,7 +8,7 @@ use types::Offset;
 use crate::support::{Fixture, ROOT, fill_with_pairs, log_path, small_config};
 
 #[test]
-fn log_restored_from_older_backup_recovers_and_accepts_writes() {
+fn log_restored_from_older_backup_accepts_writes() {
     // The backup replaces the directory, or is copied over its files.
     for (added, replaces) in [(2, true), (2, false), (40, true)] {
         let mut fixture = Fixture::new(small_config());

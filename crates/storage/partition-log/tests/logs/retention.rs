@@ -8,7 +8,7 @@ use types::Offset;
 use crate::support::*;
 
 #[test]
-fn advancing_log_start_deletes_segments_and_survives_restart() {
+fn advancing_log_start_durably_deletes_segments() {
     let mut fixture = Fixture::new(small_config());
     fill(&mut fixture, 60);
     let (now, before) = (fixture.now, fixture.log().segment_count());

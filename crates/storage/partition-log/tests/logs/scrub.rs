@@ -8,7 +8,7 @@ use records::Batch;
 use types::Offset;
 
 #[test]
-fn scrub_reads_intact_log_once_and_finds_nothing() {
+fn scrub_of_intact_log_finds_no_corruption() {
     let mut fixture = flushed_log(40);
     let size = fixture.log().size_bytes();
     for bytes in [1, 500, 1 << 20] {
@@ -20,7 +20,7 @@ fn scrub_reads_intact_log_once_and_finds_nothing() {
 }
 
 #[test]
-fn any_corrupt_byte_is_found_isolated_and_repaired() {
+fn corruption_at_any_byte_is_repaired() {
     let mut intact = flushed_log(40);
     let values = intact.values();
     let bases = segment_bases(&intact);
@@ -261,7 +261,7 @@ fn read_does_not_mistake_corrupt_base_offset_for_gap() {
 }
 
 #[test]
-fn scrub_pass_ends_although_log_keeps_growing() {
+fn scrub_pass_completes_while_log_keeps_growing() {
     let mut fixture = flushed_log(40);
     let size = fixture.log().size_bytes();
     let mut position = None;

@@ -47,7 +47,8 @@ fn full_truncation_survives_crash() {
     }
 }
 
-/// A follower whose leader has deleted all records is empty, but must keep the leader's offset.
+/// If the leader has deleted all records, the follower's log is empty but must still start at the
+/// leader's log start offset.
 #[test]
 fn empty_log_keeps_nonzero_start_offset_after_restart() {
     let mut fixture = Fixture::new(small_config());
@@ -170,7 +171,7 @@ fn truncation_of_records_from_previous_run_is_flushed() {
     }
 }
 
-/// This includes a segment that was truncated to zero bytes, and so has no records to flush.
+/// Also covers a segment that recovery truncates to zero bytes, which has no records to flush.
 #[test]
 fn truncation_by_recovery_is_durable_after_flush() {
     for seed in 0..200 {
@@ -193,7 +194,7 @@ fn truncation_by_recovery_is_durable_after_flush() {
 /// The truncation detects corruption below the recovery point as it reads, and leaves a log that
 /// can be repaired.
 #[test]
-fn truncation_across_unknown_corruption_leaves_repairable_log() {
+fn log_is_repairable_after_truncation_hits_undetected_corruption() {
     let mut intact = flushed_log(38);
     let base = segment_bases(&intact).last().copied().unwrap();
     let path = segment_path(base, "log");
@@ -226,10 +227,10 @@ fn truncation_across_unknown_corruption_leaves_repairable_log() {
     }
 }
 
-/// If the deleted records stayed in the segment, the next batch could have a lower epoch than they
-/// have, and recovery would discard it as stale.
+/// Records below the log start offset must not stay in the segment. If the next batch had a lower
+/// epoch than theirs, recovery would discard it as stale.
 #[test]
-fn truncation_to_log_start_also_removes_deleted_records() {
+fn truncation_to_log_start_removes_records_below_log_start() {
     for (start, truncate_at) in [(8, 8), (12, 12), (7, 8), (8, 9)] {
         for is_crash in [false, true] {
             let mut fixture = Fixture::new(small_config());
@@ -283,10 +284,10 @@ fn checkpointed_log() -> Fixture {
     fixture
 }
 
-/// A follower that fetched with an epoch below that of its last batch would not detect its
-/// divergence from the leader. The disk fills up at each byte of the checkpoints in turn.
+/// The disk fills up at each byte of the checkpoints in turn. A failed truncation must keep the
+/// leader epochs, or the follower would fetch with too low an epoch and miss its divergence.
 #[test]
-fn truncation_on_full_disk_changes_nothing_and_can_be_retried() {
+fn truncation_on_full_disk_leaves_log_unchanged() {
     let mut failures = 0;
     for (offset, space) in [20, 19]
         .into_iter()

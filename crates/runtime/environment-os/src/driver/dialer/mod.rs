@@ -28,8 +28,8 @@ use tokio::time::{sleep, timeout_at};
 use race::{Failures, Race, interleave_families};
 use resolver::{Lookup, LookupFn, Resolver, format_ips, system_lookup};
 
-/// Pause between lookups while a dial gets no response, or while a connection uses an unconfirmed
-/// address.
+/// Delay between DNS lookups while a connection attempt gets no response, or while a connection
+/// uses a cached address that no lookup has confirmed.
 const LOOKUP_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Completes if a connection turns out to use an address that its host no longer has. The
@@ -127,7 +127,7 @@ impl Dialer {
         let (mut addresses, mut is_cached) = updates.first().await?;
         let mut attempts = race(&addresses);
         let result = loop {
-            // The host may move while the attempts get no response.
+            // The host's address may change while the connection attempts are pending.
             tokio::select! {
                 result = attempts.finish() => break result,
                 current = updates.next() => {

@@ -12,8 +12,8 @@ use tokio::time::{Instant, sleep_until, timeout};
 
 /// Delay between the first attempts to two consecutive addresses.
 const ATTEMPT_DELAY: Duration = Duration::from_millis(250);
-/// Lifetime of a repeated attempt, which bounds the number of sockets. The first attempt to an
-/// address has no limit.
+/// Timeout of a retried connection attempt, which bounds the number of open sockets. The first
+/// attempt to each address has no timeout.
 const RETRY_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The error of each address.
@@ -117,8 +117,8 @@ pub(super) fn interleave_families(addresses: &[SocketAddr]) -> Vec<SocketAddr> {
 
 async fn connect(address: SocketAddr) -> io::Result<TcpStream> {
     let stream = TcpStream::connect(address).await?;
-    // If the port is unused on this machine, the kernel may assign it to this socket, which then
-    // connects to itself.
+    // Detect a TCP self-connect: if nothing listens on a local port, the kernel may choose it as
+    // the source port of this socket.
     if stream.local_addr()? == stream.peer_addr()? {
         return Err(io::ErrorKind::ConnectionRefused.into());
     }

@@ -31,7 +31,7 @@ pub(super) fn system_lookup(host: &str) -> io::Result<Vec<SocketAddr>> {
     Ok((host, 0).to_socket_addrs()?.collect())
 }
 
-/// A handle to a lookup, which continues when the handle is dropped.
+/// A handle to a DNS lookup. Dropping the handle does not cancel the lookup.
 #[derive(Clone)]
 pub(super) struct Lookup {
     pub(super) started: Instant,
@@ -111,8 +111,8 @@ impl Resolver {
         self.join_or_spawn(host, entry)
     }
 
-    /// Refreshes the names one at a time, so that the other permits remain available for connection
-    /// attempts.
+    /// Refreshes the cached names one at a time, so that connection attempts can use the rest of
+    /// the [`LOOKUPS_MAX`] concurrent lookups.
     pub(super) async fn refresh_all(self: &Arc<Self>) {
         let hosts: Vec<String> = {
             let mut entries = lock(&self.entries);

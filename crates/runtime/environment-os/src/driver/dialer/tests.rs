@@ -1,4 +1,4 @@
-//! Dials to loopback listeners through a fake name server.
+//! Tests the dialer with loopback listeners and a fake name server.
 
 use std::net::TcpListener;
 use std::sync::{Condvar, Mutex};
@@ -68,7 +68,8 @@ impl Fixture {
         }
     }
 
-    /// Creates a fixture that has cached `FIRST`, and whose name server then behaves as given.
+    /// Creates a fixture with `FIRST` in the address cache, then switches the name server to
+    /// `behavior`.
     async fn with_cache(behavior: Behavior) -> Self {
         let fixture = Self::new(Behavior::Resolve(vec![FIRST]));
         let result = fixture.dialer.resolver.lookup(HOST).result().await;
@@ -116,7 +117,7 @@ impl Fixture {
 }
 
 impl Drop for Fixture {
-    /// Releases the hanging lookups, which the runtime waits for.
+    /// Unblocks the hanging lookups, because runtime shutdown waits for them.
     fn drop(&mut self) {
         self.set(Behavior::Fail);
     }
@@ -141,7 +142,7 @@ async fn cached_address_is_used_when_the_lookup_hangs_or_fails() {
 }
 
 #[tokio::test]
-async fn stale_cached_address_never_reports_connection_refused() {
+async fn refusal_by_stale_cached_address_is_not_reported_as_refused() {
     for behavior in [Behavior::Hang, Behavior::Fail] {
         let error = Fixture::with_cache(behavior).await.dial_error().await;
         assert!(!error.is_refused());
@@ -192,7 +193,7 @@ async fn pending_dial_switches_to_new_address_when_host_moves() {
 }
 
 #[tokio::test]
-async fn connection_to_a_cached_address_ends_when_the_host_has_moved() {
+async fn connection_is_closed_when_cached_address_is_outdated() {
     let fixture = Fixture::with_cache(Behavior::Hang).await;
     let _listener = fixture.listen(FIRST);
     let dialed = fixture.dial(0).await.expect("a connection");
@@ -209,7 +210,7 @@ async fn connection_to_a_cached_address_ends_when_the_host_has_moved() {
 }
 
 #[tokio::test]
-async fn connection_to_a_cached_address_continues_when_the_lookup_confirms_it() {
+async fn connection_stays_open_when_lookup_confirms_cached_address() {
     let fixture = Fixture::with_cache(Behavior::Hang).await;
     let _listener = fixture.listen(FIRST);
     let mut dialed = fixture.dial(0).await.expect("a connection");
@@ -234,7 +235,7 @@ async fn refresh_updates_the_cache_without_a_dial() {
 }
 
 #[tokio::test]
-async fn lookups_are_shared_per_name_and_bounded() {
+async fn concurrent_dns_lookups_are_limited() {
     let fixture = Fixture::new(Behavior::Hang);
     let resolver = &fixture.dialer.resolver;
     let hosts = (0..LOOKUPS_MAX * 2).map(|number| format!("broker-{number}.test"));
@@ -251,7 +252,7 @@ async fn lookups_are_shared_per_name_and_bounded() {
 }
 
 #[test]
-fn address_families_alternate_without_duplicates() {
+fn addresses_are_interleaved_by_ip_family() {
     let addresses = |ips: &[&str]| ips.iter().map(|ip| address(ip, 0)).collect::<Vec<_>>();
     let resolved = addresses(&["::1", "::2", "::1", "::3", "::4", FIRST, SECOND]);
     let expected = addresses(&["::1", FIRST, "::2", SECOND, "::3", "::4"]);

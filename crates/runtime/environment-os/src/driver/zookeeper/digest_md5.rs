@@ -234,7 +234,7 @@ mod tests {
     }
 
     #[test]
-    fn username_is_quoted_and_password_is_hashed_as_latin_1_if_possible() {
+    fn special_characters_in_credentials_are_encoded() {
         let read = Challenge::read(b"nonce=n,algorithm=md5-sess").expect("a challenge");
         let token = read.respond(&login("a\"b\\", "p"), &[7; 16]).token;
         let token = String::from_utf8(token).expect("text");

@@ -65,8 +65,8 @@ pub(super) struct Session {
     failed_rounds: usize,
     /// The deadline for the first connection. Set only for a node's first session.
     connect_deadline: Option<TokioInstant>,
-    /// Whether the session has authenticated before. If so, a rejection is retried instead of being
-    /// fatal.
+    /// Whether the session has authenticated before. If so, an authentication failure is retried
+    /// instead of being fatal.
     has_authenticated: bool,
     tls: Option<TlsConnector>,
 }

@@ -120,7 +120,7 @@ fn grant_session(stream: &mut TcpStream, timeout_ms: u32) -> std::io::Result<()>
 }
 
 #[test]
-fn silent_servers_do_not_use_up_connection_timeout() {
+fn session_connects_despite_unresponsive_servers() {
     let limit = Duration::from_secs(3);
     let (one, other, good) = (listener(), listener(), listener());
     let (driver, states) = open_session(&[&one, &other, &good], limit, limit);
@@ -145,7 +145,7 @@ fn silent_servers_do_not_use_up_connection_timeout() {
 }
 
 #[test]
-fn first_connection_timeout_fails_session_with_reason() {
+fn session_fails_when_initial_connection_times_out() {
     let (driver, states) = {
         let silent = listener();
         let opened = open_session(
@@ -211,7 +211,7 @@ fn state_after_restart_at(zxid: i64) -> SessionState {
 }
 
 #[test]
-fn session_expires_when_the_ensemble_was_restored() {
+fn session_expires_when_ensemble_is_restored_from_backup() {
     assert_eq!(state_after_restart_at(40), SessionState::Expired);
 }
 

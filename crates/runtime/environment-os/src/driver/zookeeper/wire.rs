@@ -126,7 +126,7 @@ pub(super) fn read_sasl(mut body: Bytes) -> DecodeResult<Bytes> {
     read_buffer(&mut body)
 }
 
-/// Encodes a request to close the session. It uses xid 0, which no operation does.
+/// Encodes a request to close the session. It uses xid 0, which is never assigned to an operation.
 pub(super) fn close() -> Bytes {
     encode_frame(|buffer| {
         buffer.put_i32(CLOSE_XID);

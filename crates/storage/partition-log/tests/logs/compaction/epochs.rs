@@ -69,7 +69,7 @@ fn copy_of_compacted_log_has_correct_epoch_end_offsets() {
 }
 
 #[test]
-fn follower_learns_epoch_that_begins_at_leaders_log_start_offset() {
+fn follower_detects_epoch_change_at_log_start_offset_of_leader() {
     let mut leader = log_with_three_epochs();
     let now = leader.now;
     leader.log().advance_log_start(Offset(20), now).unwrap();

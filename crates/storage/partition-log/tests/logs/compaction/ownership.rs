@@ -54,7 +54,7 @@ fn second_concurrent_cleaning_is_rejected() {
 }
 
 #[test]
-fn dropped_cleaning_releases_log() {
+fn new_cleaning_can_start_after_previous_one_is_dropped() {
     let mut fixture = filled_log();
     drop(begin(&mut fixture));
     assert!(fixture.clean(i64::MAX, &OPTIONS).unwrap().is_some());

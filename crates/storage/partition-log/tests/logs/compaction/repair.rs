@@ -47,7 +47,7 @@ fn assert_rejected(fixture: &mut CompactionFixture, batches: impl Fn(Offset) -> 
 }
 
 #[test]
-fn emptied_batch_does_not_replace_uncompacted_records() {
+fn repair_of_uncompacted_log_rejects_compacted_batches() {
     let mut fixture = filled_log();
     let lost = lose_tail(&mut fixture, 1);
     assert_rejected(&mut fixture, |from| {
@@ -62,7 +62,7 @@ fn emptied_batch_does_not_replace_uncompacted_records() {
 }
 
 #[test]
-fn original_batches_do_not_replace_compacted_ones() {
+fn repair_of_compacted_log_rejects_uncompacted_batches() {
     let mut fixture = filled_log();
     fixture.clean(i64::MAX, &OPTIONS).unwrap();
     lose_tail(&mut fixture, 1);

@@ -50,7 +50,7 @@ fn cleaning_completes_while_log_start_advances() {
 }
 
 #[test]
-fn future_timestamp_stops_neither_rolling_nor_cleaning() {
+fn future_timestamp_does_not_prevent_compaction() {
     let mut fixture = CompactionFixture::new(LogConfig {
         segment_bytes: 1 << 20,
         segment_ms: HOUR,

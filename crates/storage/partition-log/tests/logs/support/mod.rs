@@ -102,9 +102,9 @@ impl Entropy for CountingEntropy {
 }
 
 impl MemoryDisk {
-    /// Simulates a machine crash. Each unflushed page survives or not, and each file gets a length
-    /// between its flushed and its current one. Directory entries always survive; the simulator
-    /// tests their loss.
+    /// Simulates a machine crash. Each unflushed page is kept or lost at random, and each file gets
+    /// a random length between its flushed and current lengths. Directory entries always survive;
+    /// the simulator tests their loss.
     pub fn crash_machine(&self, rng: &mut Rng) {
         let mut state = self.state.lock().unwrap();
         state.boot += 1;
