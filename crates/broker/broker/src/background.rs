@@ -14,7 +14,8 @@ use replicas::locked;
 use replicas::runtime::context::Context;
 use replicas::runtime::sync::Mutex;
 
-/// ID of the [`Output::Defer`] that passes the ownership on. Disk job IDs start at 1.
+/// ID of the [`Output::Defer`] that hands ownership to the background thread. It cannot collide
+/// with a disk job ID, because those start at 1.
 pub(crate) const HANDOVER: JobId = JobId(0);
 
 type Task<B> = Box<dyn FnOnce(&B, &mut Context<'_>) + Send>;
@@ -81,8 +82,8 @@ impl<B> Background<B> {
         }
     }
 
-    /// Completes a handover by running the oldest queued task. One task runs per event, so that its
-    /// outputs are not delayed by the next.
+    /// Completes a handover by running the oldest queued task. Only one task runs per event, so
+    /// that the next task cannot delay this one's outputs.
     pub(crate) fn resume(&self, broker: &B, cx: &mut Context<'_>) {
         let task = {
             let mut state = locked(&self.state);

@@ -39,7 +39,7 @@ fn apply(broker: &Broker, cx: &mut Context<'_>, image: Image, delta: &Delta) {
     assert!(cx.owns_background, "metadata updates are background work");
     let fenced = &broker.discovery.leader_queries.fenced;
     fenced.record(cx.now.instant, delta);
-    // Update the listeners first. Publishing the image releases the response to the config change,
+    // Update the listeners first: publishing the image triggers the response to the config change,
     // and the change must be in effect by then.
     if broker.metadata_log.is_caught_up() {
         broker.listener_settings.update(&image, delta);
@@ -94,8 +94,8 @@ fn apply(broker: &Broker, cx: &mut Context<'_>, image: Image, delta: &Delta) {
         .keys()
         .any(|id| is_in_controlled_shutdown(*id))
     {
-        // A broker in controlled shutdown waits until all others know the new leaders. The
-        // heartbeat reports this broker's metadata offset.
+        // A broker in controlled shutdown waits until all other brokers know the new leaders, so
+        // report this broker's metadata offset right away.
         broker.lifecycle.heartbeat_now(broker, cx);
     }
     let affects_elections = !delta.brokers.is_empty() || !delta.topics.is_empty();

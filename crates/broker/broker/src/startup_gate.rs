@@ -1,5 +1,5 @@
-//! Holds back requests until the broker is unfenced for the first time. Clients that were served
-//! earlier could see a cluster without brokers.
+//! Queues requests until the broker is unfenced for the first time. Before that, a response could
+//! describe a cluster with no brokers.
 
 use bytes::Bytes;
 use environment::{ConnectionId, ConnectionInfo, Output, Reply, RequestId};

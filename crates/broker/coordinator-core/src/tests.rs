@@ -122,7 +122,7 @@ impl Fixture {
 }
 
 #[test]
-fn writes_are_visible_immediately_but_responses_wait_for_commit() {
+fn response_waits_until_write_is_committed() {
     let mut fixture = Fixture::new();
     assert_eq!(fixture.increment(1, "a"), []);
     assert_eq!(fixture.increment(2, "a"), []);
@@ -148,7 +148,7 @@ fn rejected_records_leave_state_unchanged() {
 }
 
 #[test]
-fn timed_out_write_fails_once_and_can_still_commit() {
+fn timed_out_write_can_still_commit() {
     let mut fixture = Fixture::new();
     fixture.increment(1, "a");
     assert_eq!(fixture.coordinator.next_deadline(), at(5).instant);
@@ -200,7 +200,7 @@ fn random_below(state: &mut u64, limit: u64) -> u64 {
 
 /// Leadership changes at random, and each new leader keeps only the committed records.
 #[test]
-fn failover_keeps_acked_writes_and_responds_exactly_once() {
+fn acknowledged_writes_survive_random_failovers() {
     for seed in 0..200 {
         let mut random = seed;
         let mut fixture = Fixture::new();

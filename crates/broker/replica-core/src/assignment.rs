@@ -18,7 +18,8 @@ pub struct Assignment {
     pub replicas: Vec<BrokerId>,
     /// Replicas that a reassignment is adding.
     pub adding: Vec<BrokerId>,
-    /// Replicas that temporarily must not lead because they have reported a disk problem.
+    /// Replicas that are temporarily ineligible for leadership because they reported a disk
+    /// problem.
     pub withdrawn: Vec<BrokerId>,
     pub in_sync: Vec<BrokerId>,
     /// `None` while the partition has no leader.

@@ -12,8 +12,8 @@ pub struct ReplicaSettings {
     pub min_in_sync: usize,
     /// `replica.lag.time.max.ms`.
     pub lag_max: Duration,
-    /// Maximum time that a follower may delay commits if the ISR is large enough without it. At
-    /// most `lag_max`.
+    /// Maximum time that a follower may delay commits before it is removed from the ISR, provided
+    /// that enough members remain. Never exceeds `lag_max`.
     pub commit_delay_max: Duration,
     pub durability: Durability,
 }
@@ -296,9 +296,9 @@ impl Replica {
         self.advance_high_watermark(now, brokers)
     }
 
-    /// Applies `change` to the offsets. If the effective end advances, followers at the previous
-    /// end are marked as caught up until now: their fetches were waiting at the leader, so they
-    /// only start to lag at this point.
+    /// Applies `change` to the offsets. If the effective end offset advances, followers at the
+    /// previous end offset are marked as caught up at `now`, so that idle time does not count as
+    /// lag.
     fn advance_end(&mut self, now: Instant, change: impl FnOnce(&mut ReplicaOffsets)) {
         let before = self.effective_end();
         change(&mut self.offsets);

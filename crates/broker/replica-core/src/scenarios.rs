@@ -148,7 +148,7 @@ fn record_commits_when_all_isr_members_have_it() {
 }
 
 #[test]
-fn leader_under_min_isr_commits_nothing_and_rejects_acks_all() {
+fn leader_under_min_isr_commits_nothing() {
     let mut fixture = Fixture::leader(&[1], 0, 2);
     let _ = fixture.append(10);
     assert_eq!(fixture.watermark(), 0, "not even for acks=1");
@@ -194,7 +194,7 @@ fn follower_joins_isr_only_after_reaching_epoch_start() {
 }
 
 #[test]
-fn pending_isr_member_limits_high_watermark() {
+fn follower_proposed_for_isr_limits_high_watermark() {
     let mut fixture = Fixture::leader(&[1], 0, 1);
     let _ = fixture.append(10);
     assert_eq!(fixture.watermark(), 10);
@@ -274,7 +274,7 @@ fn lag_of_idle_follower_is_measured_from_next_append() {
 }
 
 #[test]
-fn preferred_read_replica_is_nearby_in_sync_and_has_offset() {
+fn preferred_read_replica_is_nearby_isr_member_that_has_the_offset() {
     let mut fixture = Fixture::leader(&[1, 2], 10, 1);
     let preferred = |fixture: &Fixture, offset, near: &[i32]| {
         let near = ids(near);
@@ -328,7 +328,7 @@ fn only_one_isr_change_is_pending_at_a_time() {
 }
 
 #[test]
-fn fenced_follower_joins_after_unfencing_without_new_fetch() {
+fn caught_up_follower_joins_isr_as_soon_as_it_is_unfenced() {
     let mut fixture = Fixture::leader(&[1], 0, 2);
     let epoch = fixture.alive.remove(&BrokerId(2)).expect("alive");
     assert_eq!(fixture.fetch(2, 0).and_then(|c| c.proposal), None);
@@ -425,7 +425,7 @@ fn delete_records_completes_when_all_isr_members_have_deleted() {
 }
 
 #[test]
-fn pending_append_survives_epoch_bump_of_same_leader() {
+fn pending_append_survives_epoch_bump_without_leader_change() {
     let mut fixture = Fixture::leader(&[1, 2, 3], 0, 1);
     let _ = fixture.append(10);
     let outcome = |fixture: &Fixture, condition| {
@@ -453,7 +453,7 @@ fn pending_append_survives_epoch_bump_of_same_leader() {
 }
 
 #[test]
-fn proposal_is_resent_on_unknown_outcome_and_stale_outcome_is_ignored() {
+fn isr_proposal_with_unknown_outcome_is_resent() {
     let mut fixture = Fixture::leader(&[1], 0, 1);
     let proposal = fixture.fetch(2, 0).and_then(|c| c.proposal).expect("joins");
     let resent = fixture
@@ -538,7 +538,7 @@ fn older_metadata_is_ignored() {
 }
 
 #[test]
-fn follower_leaves_isr_early_only_if_enough_members_remain() {
+fn commit_delay_limit_never_shrinks_isr_below_min_isr() {
     for (min_in_sync, leaves) in [(2, true), (3, false)] {
         let mut fixture = Fixture::leader(&[1, 2, 3], 0, min_in_sync);
         fixture.change_settings(|settings| settings.commit_delay_max = LAG_MAX / 2);

@@ -51,7 +51,8 @@ pub struct Replicas {
     pub(crate) slow_appends: SlowAppends,
     /// Directories in which appends have failed for lack of a file descriptor.
     pub(crate) without_descriptors: ImpairedDirectories,
-    /// All directories that hold replicas, for as long as a listener rejects all connections.
+    /// Directories whose replicas should not lead because a listener is rejecting all connections.
+    /// While that lasts, this is every directory that holds replicas.
     pub(crate) behind_closed_listener: ImpairedDirectories,
     /// Whether a thread is blocked on a disk.
     pub hung_disks: HungDisks,

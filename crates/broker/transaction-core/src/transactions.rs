@@ -294,8 +294,8 @@ impl Transactions {
         if requested.id != current.id && !is_retry_after_new_id {
             return Err(TransactionError::InvalidProducerIdMapping);
         }
-        // If the last transaction did not bump the epoch, the current epoch belongs to a different
-        // producer.
+        // A request with the previous epoch is a retry only if the last transaction bumped the
+        // epoch. Otherwise its producer has been fenced.
         let is_retry = transaction.client_version.bumps_epoch()
             && (is_retry_after_new_id
                 || i32::from(current.epoch.0) == i32::from(requested.epoch.0) + 1);
@@ -430,7 +430,7 @@ impl Transactions {
         for (id, transaction) in overdue {
             // If no producer ID is available, try again at the next check.
             if let Ok(next) = self.fence(&transaction, now) {
-                // A parked request could otherwise resume before this record is written.
+                // Reject parked requests, which could otherwise resume before the abort is written.
                 reject_parked(self.parked.take(&id).into_iter(), step);
                 // Each abort gets its own batch, because these records list all partitions and can
                 // be large.

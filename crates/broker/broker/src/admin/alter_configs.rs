@@ -249,8 +249,8 @@ fn security_values_to_validate(
     if name.is_empty() || !values.keys().any(|key| security_setting(key).is_some()) {
         return Ok(None);
     }
-    // A denied change is not forwarded: the controller may know a newer ACL, and would store it
-    // unvalidated.
+    // Do not forward a denied change: the controller may have a newer ACL that allows it, and would
+    // then store it without this broker's validation.
     request
         .check(Operation::AlterConfigs, access::Resource::CLUSTER)
         .map_err(|error| Rejection {

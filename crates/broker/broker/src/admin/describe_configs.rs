@@ -33,9 +33,10 @@ const GROUP: i8 = ConfigResourceType::GROUP.0;
 /// Prefix of a pseudo config key for topics. A client appends a partition index to request that
 /// partition's data loss reports.
 const LOSSES_KEY_PREFIX: &str = "highwater.losses.";
-/// Pseudo config key for topics, which requests the problems of this broker's replicas.
+/// Pseudo topic config key that a client sends to query this broker's replica problems.
 const REPLICA_PROBLEMS_KEY: &str = "highwater.replica.problems";
-/// Pseudo config key for brokers, which requests the listeners whose dynamic settings are unusable.
+/// Pseudo broker config key that a client sends to query which listeners have unusable dynamic
+/// settings.
 const LISTENER_PROBLEMS_KEY: &str = "highwater.listener.problems";
 
 /// Error code and message for a resource that cannot be described.

@@ -211,8 +211,8 @@ impl Forwarding {
         });
     }
 
-    /// Records the end offset of the metadata log. It was read after the response to request
-    /// `number`, so it covers that request's change.
+    /// Records the end offset of the metadata log. The offset was fetched after the controller
+    /// responded to request `number`, so that request's change lies below it.
     fn on_metadata_end(&self, cx: &mut Context<'_>, number: u64, end: Option<Offset>) {
         let mut state = locked(&self.state);
         let Some(forwarded) = state.pending.get_mut(&number) else {

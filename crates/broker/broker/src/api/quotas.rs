@@ -22,7 +22,7 @@ const REPORTED_CLIENTS_MAX: usize = 1000;
 /// Limits and usage for one quota type. Its mutex is a leaf lock.
 #[derive(Debug)]
 struct Quota {
-    /// Whether any limit is configured. Lets requests skip the lock otherwise.
+    /// Whether any limit is configured. If not, requests skip the lock.
     is_set: AtomicBool,
     usage: Mutex<RateQuota>,
 }

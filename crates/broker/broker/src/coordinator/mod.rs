@@ -137,8 +137,8 @@ impl Coordinators {
         }
     }
 
-    /// Resigns the coordinator of a partition whose log went offline before the metadata reflects
-    /// it, so that clients look for a new coordinator.
+    /// Resigns the coordinator of a partition whose log has gone offline, without waiting for the
+    /// metadata update, so that clients look for a new coordinator.
     pub(crate) fn resign(&self, cx: &mut Context<'_>, partition: &Arc<HostedPartition>) {
         for runtime in &self.runtimes {
             runtime.resign(cx, partition);

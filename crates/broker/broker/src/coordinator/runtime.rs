@@ -276,7 +276,8 @@ impl<S: StoredShard> CoordinatorRuntime<S> {
         Ok(())
     }
 
-    /// Runs an operation that has no client request on a partition's coordinator, if it is active.
+    /// Runs an internal operation (not a client request) on a partition's coordinator, if the
+    /// coordinator is active.
     pub(crate) fn write_to_partition(
         &self,
         cx: &mut Context<'_>,
@@ -291,7 +292,7 @@ impl<S: StoredShard> CoordinatorRuntime<S> {
         }
     }
 
-    /// Runs an operation that has no client request.
+    /// Runs an internal operation (not a client request).
     fn write(
         &self,
         cx: &mut Context<'_>,

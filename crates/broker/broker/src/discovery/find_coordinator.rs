@@ -27,8 +27,8 @@ const GROUP: i8 = 0;
 const TRANSACTION: i8 = 1;
 /// First version that supports multiple keys per request.
 const BATCHED_VERSION: i16 = 4;
-/// Only this many keys in a response can carry an error message, so that one-byte keys cannot
-/// inflate the response a hundredfold.
+/// Maximum number of error messages per response. Without a limit, a request with one-byte keys
+/// could cause a response a hundred times its size.
 const ERROR_MESSAGES_MAX: usize = 100;
 
 struct CoordinatorAddress {

@@ -68,8 +68,8 @@ pub(crate) fn metadata_response(
 ) -> MetadataResponse {
     let image = discovery.shared.image.load();
     let access = Access::from_config(&discovery.shared.config, requester, &image);
-    // Recently fenced brokers are omitted from a request for brokers only, because tools may then
-    // contact every listed broker.
+    // List recently fenced brokers only if the request includes topics. Tools that request just the
+    // broker list may contact every broker in it.
     let requests_topics = body.topics.as_ref().is_none_or(|it| !it.is_empty());
     let fenced = &discovery.leader_queries.fenced;
     let limit = discovery.shared.config.session_timeout;
@@ -136,9 +136,9 @@ fn describe_broker(broker: &BrokerRegistration, listener: &str) -> Option<Metada
     })
 }
 
-/// Reports no leader for each partition whose leadership this broker may have lost while it was
-/// isolated. Returns `true` if that applies to every partition in `topics` that this broker leads,
-/// and there is at least one.
+/// Clears the leader of each partition for which this broker is an isolated leader and may have
+/// been replaced. Returns `true` if this broker leads at least one partition in `topics` and all of
+/// them were cleared.
 fn hide_isolated_leaderships(
     shared: &Shared,
     replicas: &Replicas,

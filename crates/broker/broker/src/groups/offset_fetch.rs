@@ -226,7 +226,7 @@ fn group_response(
         let resolved = topic_without_acl_check(image, topic.as_str());
         let topic_id = resolved.map(|topic| topic.id).unwrap_or_default();
         if version >= TOPIC_ID_VERSION && topic_id.is_zero() {
-            // A deleted topic has no ID, so this version cannot identify it.
+            // This version identifies topics by ID, and a deleted topic no longer has one.
             continue;
         }
         topics.push(OffsetFetchResponseTopics {

@@ -92,8 +92,8 @@ pub(crate) fn delete_records(
     }
 }
 
-/// Returns the new log start offset and whether followers must catch up. Adds to `changes` if
-/// records were deleted.
+/// Deletes records from one partition and adds any deletion to `changes`. Returns the new log start
+/// offset and whether the response must wait for the followers.
 fn delete_from_partition(
     replicas: &Replicas,
     cx: &mut Context<'_>,

@@ -1,4 +1,4 @@
-//! Each background task runs against concurrent produce and fetch requests.
+//! Runs each background task concurrently with produce and fetch requests.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -201,7 +201,7 @@ fn scrubbing_finds_corruption_during_produce_and_fetch() {
 }
 
 #[test]
-fn repair_restores_records_and_never_exposes_corrupt_ones() {
+fn corrupt_records_are_never_served_during_repair() {
     explore_interleavings("repair, produce and fetch", || {
         let fixture = fixture_with_records(&[], b"abc");
         let intact = fetch(&fixture, 1).batches();

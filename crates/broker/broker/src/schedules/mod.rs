@@ -131,7 +131,7 @@ fn produce_replicate_and_expire() {
 }
 
 #[test]
-fn produce_racing_with_replication_and_timeout_gets_one_response() {
+fn produce_gets_one_response_when_replication_races_with_timeout() {
     explore_interleavings(
         "produces, a follower that is faster than the handler, a deadline",
         produce_replicate_and_expire,
@@ -189,7 +189,7 @@ fn overlap_session_fetches() {
 }
 
 #[test]
-fn fetch_superseded_within_its_session_gets_response() {
+fn superseded_fetch_still_gets_response() {
     explore_interleavings(
         "fetches of one session overtake each other while records come",
         overlap_session_fetches,

@@ -19,7 +19,7 @@ use super::partition::{
 use super::requests::TestRequest;
 use super::{explore_interleavings, join_all, run_single_threaded};
 
-/// Runs all steps of the pending cleaning, and none of any later cleaning.
+/// Runs the current log cleaning to completion without running any later one.
 fn finish_cleaning(fixture: &Fixture) {
     let (_, cleaning) = fixture.pending().jobs.front().cloned().expect("a cleaning");
     let next_step = || {

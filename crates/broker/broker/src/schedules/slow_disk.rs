@@ -88,7 +88,7 @@ fn log_directory_has_at_most_one_checkpoint_in_flight() {
 }
 
 #[test]
-fn periodic_tasks_skip_locked_partition_and_process_others() {
+fn locked_partition_does_not_block_periodic_tasks() {
     run_single_threaded(|| {
         let fixture = fixture_with_records(&COMPACTED, b"aab");
         let limits = [("retention.bytes", "140"), ("retention.ms", "-1")];
@@ -153,8 +153,8 @@ fn maintenance_does_not_run_on_the_timer_thread() {
     });
 }
 
-/// Removing a large topic is slow on all of its brokers at the same time. That must not be mistaken
-/// for a hung disk.
+/// Deleting a large topic is slow on all of its brokers at once, so they must not mistake the
+/// deletion for a hung disk.
 #[test]
 fn deleted_logs_are_removed_without_locking_directories() {
     run_single_threaded(|| {

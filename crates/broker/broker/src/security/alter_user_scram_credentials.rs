@@ -10,8 +10,8 @@ use super::listeners::ListenerSecurity;
 use crate::api::access::{Operation, Resource};
 use crate::api::request::{Body, Request};
 
-/// Rejects the deletion of the SCRAM user as which this broker authenticates. A dedicated
-/// controller may not know that user's name.
+/// Rejects a request to delete this broker's own SCRAM user. The broker checks this because a
+/// dedicated controller may not know the user's name.
 pub(crate) fn prepare(
     shared: &Shared,
     security: &ListenerSecurity,
@@ -19,7 +19,7 @@ pub(crate) fn prepare(
     frame: Bytes,
 ) -> Result<Bytes, Reply> {
     let image = shared.image.load_full();
-    // The controller denies unauthorized clients, which must not learn the user's name.
+    // Let the controller deny unauthorized clients, so that they do not learn the user's name.
     if !request
         .access(&image)
         .may(Operation::Alter, Resource::CLUSTER)

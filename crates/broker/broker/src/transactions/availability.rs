@@ -39,8 +39,9 @@ pub(crate) fn check_transaction_support(
 const LOGGED_IDS_MAX: usize = 1000;
 /// Maximum number of characters logged per transactional ID.
 const ID_CHARS_MAX: usize = 100;
-/// First FindCoordinator version whose clients report the message of any error. Clients that use
-/// older versions, including librdkafka, retry forever unless they get an authorization error.
+/// First FindCoordinator version in which clients show the error message for any error code.
+/// Clients on older versions, including librdkafka, retry forever unless they get an authorization
+/// error.
 const SHOWS_MESSAGES_VERSION: i16 = 3;
 
 /// Returns a FindCoordinator error code that makes a client of this version fail immediately.

@@ -191,7 +191,7 @@ mod tests {
     }
 
     #[test]
-    fn first_transaction_version_has_no_tagged_fields() {
+    fn transaction_version_0_writes_record_without_tagged_fields() {
         let record = TransactionRecord {
             id: "t".into(),
             value: Some(Arc::new(ongoing())),

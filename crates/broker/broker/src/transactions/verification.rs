@@ -70,8 +70,8 @@ type Job = Box<dyn FnOnce(&Verifications, &mut Context<'_>) -> JobOutcome + Send
 type VerificationCallback =
     Box<dyn FnOnce(&Verifications, &mut Context<'_>, RejectedPartitions) -> Reply + Send>;
 
-/// Verifications in flight, and the requests that wait for them. A waiting request resumes with a
-/// reference to this struct, through which it reaches the replicas.
+/// Tracks in-flight verifications and the requests that wait for them. Also gives resumed requests
+/// access to the replicas.
 pub(crate) struct Verifications {
     pub(crate) shared: Arc<Shared>,
     pub(crate) replicas: Arc<Replicas>,

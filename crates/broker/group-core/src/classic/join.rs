@@ -131,8 +131,8 @@ impl GroupStep<'_, '_> {
             GroupState::CompletingRebalance if unchanged => {
                 self.send_join_response(ticket, &request.member)
             }
-            // Only followers skip the rebalance. The leader rejoins in order to recompute the
-            // assignment after topics have changed.
+            // Only followers skip the rebalance. A rejoining leader triggers one, so that it can
+            // reassign partitions after a topic change.
             GroupState::Stable if unchanged && !is_leader => {
                 self.send_join_response(ticket, &request.member)
             }
@@ -221,8 +221,8 @@ impl GroupStep<'_, '_> {
                 self.step.append(vec![record]);
             }
             GroupState::Stable => self.rebalance_or_complete_join(),
-            // The leader may already be assigning to the old ID, which would leave the new one
-            // without an assignment.
+            // The leader may already be computing an assignment for the old member ID, so the new
+            // ID would get none.
             GroupState::CompletingRebalance => self.prepare_rebalance(),
             GroupState::PreparingRebalance => self.complete_join_phase_if_all_joined(),
             GroupState::Empty | GroupState::Dead => {

@@ -78,8 +78,8 @@ impl Member {
             .unwrap_or_default()
     }
 
-    /// Returns whether a pending request keeps the session alive in place of heartbeats. This does
-    /// not apply to new members, which could otherwise wait forever for a dead client.
+    /// Returns whether a pending request keeps the session alive in place of heartbeats. New
+    /// members are excluded, because a dead client could otherwise stay in the group forever.
     pub(crate) fn is_kept_alive_by_request(&self) -> bool {
         !self.is_new && (self.awaiting_join.is_some() || self.awaiting_sync.is_some())
     }

@@ -104,7 +104,7 @@ fn pending_member_blocks_rebalance_until_session_timeout() {
 }
 
 #[test]
-fn member_without_heartbeats_is_removed_and_others_rejoin() {
+fn member_without_heartbeats_is_removed() {
     let mut simulation = Simulation::new();
     let members = simulation.form_stable_group(&["a", "b", "c"]);
     for _ in 0..5 {
@@ -494,7 +494,7 @@ fn common_protocol_with_most_votes_is_selected() {
 }
 
 #[test]
-fn unchanged_rejoin_triggers_rebalance_only_for_leader() {
+fn only_leader_triggers_rebalance_by_rejoining_with_same_metadata() {
     let mut simulation = Simulation::new();
     let members = simulation.form_stable_group(&["a", "b"]);
     let leader = members[0].leader.clone();
@@ -513,7 +513,7 @@ fn unchanged_rejoin_triggers_rebalance_only_for_leader() {
 }
 
 #[test]
-fn new_coordinator_restores_members_and_restarts_sessions() {
+fn group_membership_survives_coordinator_failover() {
     let mut simulation = Simulation::new();
     let members = simulation.form_stable_group(&["a", "b"]);
     simulation.advance_seconds(9);

@@ -34,7 +34,7 @@ fn offset_commit_takes_effect_only_after_replication() {
 }
 
 #[test]
-fn timed_out_commit_fails_but_can_still_take_effect() {
+fn timed_out_commit_can_still_take_effect() {
     let mut simulation = Simulation::new();
     simulation.auto_commit = false;
     let ticket = simulation.commit("", -1, &[("t", 0, 10)]);
@@ -270,7 +270,7 @@ fn topic_deletion_removes_its_offsets() {
 }
 
 #[test]
-fn standalone_offset_retention_starts_at_commit_time() {
+fn retention_for_standalone_consumer_starts_at_commit_time() {
     let mut simulation = Simulation::new();
     simulation.commit("", -1, &[("t", 0, 1)]);
     simulation.advance_seconds(WEEK_SECONDS / 2);

@@ -17,9 +17,9 @@ use crate::{
 };
 
 impl Leader {
-    /// Returns whether `broker` is eligible for the ISR, and its last fetch came from its current
-    /// registration. A follower that the controller has removed must fetch again first, because it
-    /// may be unable to reach this leader.
+    /// Returns whether `broker` is eligible for the ISR and last fetched with its current broker
+    /// epoch. A follower that the controller has removed must fetch again first, because it may be
+    /// unable to reach this leader.
     pub(crate) fn may_join(&self, broker: BrokerId, brokers: &dyn BrokerView) -> bool {
         let (Some(progress), Some(epoch)) =
             (self.followers.get(&broker), brokers.eligible_epoch(broker))
@@ -75,8 +75,8 @@ impl Leader {
         {
             return None;
         }
-        // A follower that is leaving the ISR still limits the high watermark, so having reached the
-        // high watermark does not show that it has caught up.
+        // A follower whose removal is still pending holds back the high watermark, so reaching the
+        // high watermark does not prove that it has caught up.
         if self.leaving.contains(&broker) {
             return None;
         }
@@ -89,10 +89,9 @@ impl Leader {
 
     /// Applies the ISR from an AlterPartition response.
     ///
-    /// The response can arrive before earlier metadata, such as an increase of
-    /// `min.insync.replicas` that made the controller keep the removed followers in the ELR. A
-    /// shrink therefore affects the high watermark only once the metadata, including such settings,
-    /// has caught up.
+    /// Removed followers keep limiting the high watermark until the metadata log shows their
+    /// removal. The response can overtake earlier metadata, such as an increase of
+    /// `min.insync.replicas` that made the controller keep those followers in the ELR.
     fn apply_committed_isr(&mut self, in_sync: CommittedIsr) {
         let before = self.in_sync.committed().members().iter().copied();
         self.leaving

@@ -1,9 +1,9 @@
 //! Tracks the replication progress of each follower.
 //!
-//! A fetch offset tells the leader that the follower has all earlier records. Under constant load a
-//! healthy follower may never reach the leader's current end offset. As in Kafka, it therefore also
-//! counts as caught up at the time of its previous fetch if it has reached the end offset that the
-//! leader had then.
+//! A fetch offset tells the leader that the follower has all earlier records. Under constant load,
+//! a healthy follower may never reach the leader's current end offset. As in Kafka, a follower that
+//! reaches the end offset recorded at its previous fetch therefore counts as caught up as of that
+//! fetch.
 
 use std::time::Duration;
 

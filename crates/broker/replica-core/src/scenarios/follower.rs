@@ -50,7 +50,7 @@ fn decide_from(
 }
 
 #[test]
-fn log_entirely_below_leader_log_start_is_restarted() {
+fn follower_discards_log_that_ends_before_leader_log_start() {
     let fixture = follower_fixture(20);
     let local_epochs = [(3, 0), (5, 12)];
     let restart = |at| FollowerAction::Restart(Offset(at));

@@ -36,8 +36,8 @@ const FAILURE_BACKOFF: Duration = Duration::from_secs(600);
 /// Delay before continuing a cleaning whose partition is locked by a slow disk operation.
 const STALLED_PAUSE: Duration = Duration::from_millis(100);
 
-/// Metadata up to this age counts as current regardless of `delete.retention.ms`. This is the
-/// duration of three idle metadata fetches.
+/// Lower bound on the metadata age that the cleaner tolerates, in case `delete.retention.ms` is
+/// very small. Equals three idle metadata fetches.
 const METADATA_AGE_MIN: Duration = Duration::from_millis(1500);
 
 type CleaningRun = (Arc<HostedPartition>, Arc<Cleaning>);
@@ -317,7 +317,7 @@ impl Replicas {
             (progress, ReplicaEffects::default())
         });
         let Some(progress) = progress else {
-            // The job does nothing until its result has been taken, so it can simply run again.
+            // The job is a no-op until its result is collected, so it is safe to run it again.
             locked(&self.log_cleaner.state)
                 .paused
                 .push((hosted, cleaning));

@@ -13,8 +13,8 @@ use crate::runtime::context::Context;
 const RECOVERY_TIME: Duration = Duration::from_secs(10);
 
 impl Replicas {
-    /// Withdraws replicas whose appends fail for lack of a file descriptor, and restores them after
-    /// recovery.
+    /// Makes replicas ineligible for leadership while their appends fail for lack of file
+    /// descriptors, and eligible again after recovery.
     pub fn check_file_descriptors(&self, cx: &mut Context<'_>) {
         let mut rejecting = self.partitions.all();
         rejecting.retain(|hosted| hosted.disk_flags.take_lacked_descriptor());

@@ -76,7 +76,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn hung_volume_blocks_one_refresh_and_reports_no_value() {
+    fn free_space_is_unknown_while_refresh_hangs() {
         let space = FreeSpace::default();
         assert!(space.begin_refresh(0));
         space.end_refresh(0, Some(7));

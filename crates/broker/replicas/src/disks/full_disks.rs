@@ -16,7 +16,8 @@ use crate::runtime::context::{Context, Effects};
 const RECOVERY_TIME: Duration = Duration::from_secs(10);
 
 impl Replicas {
-    /// Withdraws the replicas that block writes for lack of space, and restores the recovered ones.
+    /// Takes replicas that block writes for lack of space out of leadership and the ISR, and lets
+    /// them return after recovery.
     pub fn check_disk_space(&self, cx: &mut Context<'_>) {
         let mut rejecting = self.partitions.all();
         rejecting.retain(|hosted| hosted.disk_flags.take_lacked_space());
@@ -29,7 +30,7 @@ impl Replicas {
             let effect = |state: &PartitionState| {
                 let offsets = state.replica.offsets();
                 WriteImpact::stopped_if(match state.replica.leader() {
-                    // Records acknowledged with acks=1 must reach the successor first.
+                    // Keep leading until the followers have all acks=1 records.
                     Some(_) => offsets.high_watermark == offsets.log_end,
                     // A follower that has all records stays in the ISR.
                     None => rejecting.contains(&hosted.serial),
@@ -57,13 +58,13 @@ impl Replicas {
         effects: &mut Effects,
     ) -> BTreeSet<usize> {
         let low = self.directories_low_on_space();
-        // The free space of a volume does not reflect quotas or a lack of inodes.
+        // Appends can fail despite free space, because of a quota or a lack of inodes.
         let unexplained = rejecting - &low;
         let full = &low | &unexplained;
         if full.iter().all(|index| self.full_disks.contains(*index)) {
             return full;
         }
-        // Release preallocated space first, so that it does not cause rejections.
+        // Releasing preallocated space may free enough room, so do that and check again.
         self.release_preallocated_space(&full, effects);
         &self.directories_low_on_space() | &unexplained
     }

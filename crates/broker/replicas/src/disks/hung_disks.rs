@@ -32,7 +32,7 @@ impl Replicas {
         let (partitions, image) = (self.partitions.all(), self.shared.image.load());
         let checks = partitions.iter().map(|hosted| hosted.check_lock_holder());
         let checks = checks.fold(self.directories.check_holder(), u32::max);
-        // Without another in-sync replica, fencing this broker helps no partition.
+        // Fencing helps only if another in-sync replica can take over a partition.
         let is_hung = checks >= HUNG_AFTER_CHECKS
             && partitions.iter().any(|hosted| {
                 let registration = image.partition(hosted.topic_id, hosted.name.partition);

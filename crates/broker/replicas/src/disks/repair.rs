@@ -40,11 +40,11 @@ const BACKOFF_MIN: Duration = Duration::from_millis(100);
 /// Maximum backoff. After other replicas come back, the leadership transfer and the repair may be
 /// delayed by this long.
 const BACKOFF_MAX: Duration = Duration::from_secs(10);
-/// While a full copy is in progress, it is polled with the backoff that applies after this many
-/// failed attempts.
+/// Attempt count used to compute the backoff between progress checks of a full copy.
 const COPY_POLL_ATTEMPTS: u32 = 1;
-/// Failed attempts after which a compacted log is copied again. The pause lets a corrupt leader
-/// repair itself from this replica first.
+/// Number of failed attempts before a repair may fall back to copying a compacted log in full. The
+/// fallback applies only if batches fetched from the leader do not fit the local log. Waiting gives
+/// a corrupt leader time to repair itself from this replica first.
 const ATTEMPTS_BEFORE_COPY: u32 = 3;
 /// Maximum size of a repair fetch. A single batch may exceed it.
 const FETCH_BYTES: i32 = 1 << 20;
@@ -373,8 +373,8 @@ impl Replicas {
             }
             Ok(false) => {}
             Err(error) if cx.effects.note_disk_failure(hosted, &error) => return,
-            // The log is intact. The range stays listed as corrupt until there is space to update
-            // the list, and is verified again at startup.
+            // The records are repaired, but the list of corrupt ranges could not be updated. The
+            // range stays listed and is verified again at startup.
             Err(error) => {
                 tracing::warn!(
                     partition = %hosted.name, %error,

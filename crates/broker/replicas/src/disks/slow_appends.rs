@@ -62,7 +62,7 @@ impl SlowAppends {
         }
         let mut state = locked(&self.0);
         let elapsed = now.since(std::mem::replace(&mut state.sampled_at, now));
-        // Delayed samples can run back to back. Each must span at least one slow append.
+        // Count at least one completion, so that a very short interval is not classified as slow.
         let slow = sums.into_iter().filter(|(_, (in_progress, completed))| {
             elapsed * *in_progress >= SLOW_APPEND * (*completed).max(1)
         });

@@ -15,7 +15,8 @@ use crate::reports::withdrawals::{WithdrawalDecision, WriteImpact};
 use crate::runtime::context::Context;
 
 impl Replicas {
-    /// Withdraws the replicas that block writes on a slow disk, and restores the recovered ones.
+    /// Takes replicas that delay writes on a slow disk out of leadership and the ISR, and lets them
+    /// return after recovery.
     pub fn check_slow_disks(&self, cx: &mut Context<'_>) {
         let (now, lag_time) = (cx.now.instant, self.shared.config.replica.lag_time_max);
         // The flush limit leaves enough time to transfer leadership within the maximum lag time.
@@ -47,8 +48,8 @@ impl Replicas {
                     }
                     Some(_) if slow_appends.contains(directory) => true,
                     Some(_) => awaits_flushes || stuck.contains(directory),
-                    // Slow appends on a follower are left to the lag check, because under load all
-                    // replicas may have them.
+                    // On a follower, consider only flushes. Under load, appends may be slow on all
+                    // replicas, so the ISR lag check handles that case.
                     None => replica.effective_end() < replica.offsets().log_end,
                 };
                 match is_delayed {

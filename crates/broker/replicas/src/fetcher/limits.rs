@@ -62,10 +62,10 @@ impl FetchLimits {
 
     /// Records a response with `bytes` of records that arrived `elapsed` after its request.
     pub(super) fn on_response(&mut self, elapsed: Duration, bytes: u64) {
-        // A response that took longer than the timeout was a long transfer, or this process was
-        // stalled.
+        // At most double the timeout: a longer delay means a large transfer or a pause of this
+        // process, not a slow leader.
         self.timeout = elapsed.min(self.timeout.max(TIMEOUT_MIN)) * 2;
-        // A small response may have waited for records, and does not measure the link.
+        // Estimate throughput only from large responses. Small ones may include a long poll.
         if bytes >= CATCH_UP_BYTES_MIN / 2 {
             let scaled = u128::from(bytes) * CATCH_UP_TIME.as_micros() / elapsed.as_micros().max(1);
             self.catch_up_bytes = u64::try_from(scaled).unwrap_or(u64::MAX);
@@ -103,7 +103,7 @@ mod tests {
     }
 
     #[test]
-    fn paused_follower_only_doubles_its_timeout() {
+    fn very_late_response_at_most_doubles_timeout() {
         let mut limits = FetchLimits::default();
         limits.on_response(20 * SECOND, 0);
         assert_eq!(limits.timeout(RANGE), 4 * SECOND);

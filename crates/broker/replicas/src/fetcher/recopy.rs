@@ -32,8 +32,8 @@ impl Replicas {
         let has_source = registration.has_leader() && registration.leader != id;
         let intact_copies = self.count_successors(&self.shared.image.load(), registration);
         let mut state = hosted.lock();
-        // With two intact replicas, a corrupt leader does not need the old segments for its repair,
-        // and the copy may need the space.
+        // If two other replicas are intact, a corrupt leader can be repaired without the old
+        // segments, so delete them to make room for the copy.
         if intact_copies >= 2
             && state.log.is_incomplete()
             && self

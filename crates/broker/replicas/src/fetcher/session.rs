@@ -402,7 +402,7 @@ mod tests {
     }
 
     #[test]
-    fn removed_and_readded_partition_is_not_forgotten() {
+    fn readded_partition_is_not_sent_as_forgotten() {
         let mut session = open_session();
         session.remove(key(2));
         session.put(key(2), 2, position(0));
@@ -548,7 +548,7 @@ mod tests {
     }
 
     #[test]
-    fn failed_fetch_backs_off_until_retry_is_forced() {
+    fn forced_retry_cancels_fetch_backoff() {
         let mut session = open_session();
         session.next_fetch(now(0), 2).expect("sends a fetch");
         assert!(session.complete_fetch(2) && session.restart(2));
@@ -559,7 +559,7 @@ mod tests {
     }
 
     #[test]
-    fn handover_completes_only_after_in_flight_fetch() {
+    fn partition_moves_to_other_session_only_after_fetch_completes() {
         let mut session = open_session();
         session.next_fetch(now(0), 2).expect("waits at the leader");
         (0..3).for_each(|partition| session.hand_over(key(partition)));
@@ -574,7 +574,7 @@ mod tests {
     }
 
     #[test]
-    fn repeated_position_is_sent_while_another_fetch_waits() {
+    fn position_can_be_resent_while_another_fetch_is_in_flight() {
         let mut session = open_session();
         session.next_fetch(now(0), 2).expect("waits at the leader");
         session.repeat_position(key(1));

@@ -12,8 +12,8 @@ use types::{LeaderEpoch, Now, Offset};
 
 use super::{FetchedData, PartitionState};
 
-/// Whether the records that a replica had before it fetched from its current leader are consistent
-/// with the leader's.
+/// Whether the records that a replica already had when it began to follow its current leader are
+/// consistent with that leader's log.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Completeness {
     /// Nothing has been fetched yet.
@@ -63,8 +63,8 @@ impl PartitionState {
     /// may have removed a tombstone or marker from them, because the missed deletion could no
     /// longer be detected afterwards.
     pub(super) fn may_append(&mut self, now: Now, fetched: &FetchedData) -> Result<bool, LogError> {
-        // A new leader may already have removed the tombstone for a value that was fetched from the
-        // previous leader, so check again.
+        // Check again after a leader change: the new leader may have compacted away the tombstone
+        // for a record that came from the previous leader.
         let leader = self.replica.follower().map(Follower::leader);
         if std::mem::replace(&mut self.checked_against, leader) != leader
             && self.completeness == Completeness::Complete
@@ -121,8 +121,8 @@ impl PartitionState {
                  kafka-dump-log.sh, and delete those files"
             );
         }
-        // The leader confirms the epoch of the last batch only in its next response, which never
-        // comes if the partition is idle.
+        // The leader validates the last batch's epoch only in its next response. An idle partition
+        // gets no such response, so do not wait for it once the log has caught up.
         let end = self.log.log_end_offset();
         let confirmed = match end >= fetched.high_watermark {
             true => end,

@@ -291,8 +291,8 @@ impl PartitionState {
         );
         match action {
             FollowerAction::Append => {}
-            // Either the leader's log starts inside this batch, which it will not send again for
-            // that offset, or it has deleted all records of this log. Restart the log, then append.
+            // The leader's log starts inside this batch or beyond the end of the local log. Restart
+            // the log and append now, since a refetch would not return a straddling batch.
             FollowerAction::Restart(_) if fetched.diverging.is_none() => {
                 self.execute_action(now, action, last_unclean)?;
             }

@@ -64,8 +64,8 @@ pub struct PartitionState {
     pub(super) checked_against: Option<BrokerId>,
     /// The leader epoch in which the log was last emptied to be copied again, if that is known.
     pub(crate) copy_epoch: LeaderEpoch,
-    /// Whether this replica, despite lost files, is available for election because the partition
-    /// has no leader.
+    /// Whether this replica may be elected even though it has lost files, because the partition has
+    /// no leader.
     pub(crate) is_last_resort: bool,
     /// The leader's log start offset, if this replica has kept its records below that offset.
     pub(super) ignored_log_start: Option<Offset>,

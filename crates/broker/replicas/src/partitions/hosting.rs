@@ -25,8 +25,8 @@ const FLUSH_INTERVAL: Duration = Duration::from_millis(500);
 const FLUSH_INTERVAL_MIN: Duration = Duration::from_millis(10);
 /// Interval for checking ISRs for lagging followers.
 const LAG_INTERVAL: Duration = Duration::from_secs(1);
-/// Number of logs at which a shutdown flushes whole volumes instead of individual files. That also
-/// flushes other processes' writes to the volume.
+/// Minimum number of logs for which shutdown flushes whole volumes instead of individual files. A
+/// volume flush also includes other processes' writes.
 const VOLUME_FLUSH_THRESHOLD: usize = 100;
 /// Maximum delay before retention runs again after it has skipped a partition that was locked by a
 /// slow disk operation.
@@ -55,8 +55,8 @@ impl Replicas {
             .open_log(&name, Some(topic_id), settings.log.clone(), now)
             .map_err(failed)?;
         log_recovery(&name, &recovery);
-        // Unflushed records may be ones that this replica had truncated before a crash, so they
-        // must not be exposed as committed. The leader supplies the high watermark again.
+        // A crash can bring back truncated records in the unflushed tail, so cap the high watermark
+        // at the flushed offset. The leader will supply the current value.
         let trusted_end = recovery.flushed_end.unwrap_or(Offset(i64::MAX));
         let high_watermark = directory.checkpointed_high_watermark(&name);
         drop(directories);
@@ -169,8 +169,7 @@ impl Replicas {
         // A previous run of the broker may have left deleted logs behind.
         self.remove_deleted_logs(cx.now);
         let regular = cx.now.instant + self.retention_interval();
-        // The retention check interval takes precedence, since it may be shorter than
-        // `FLUSH_INTERVAL`.
+        // Wait at least `FLUSH_INTERVAL`, but never longer than the retention check interval.
         let next = next_removal.map_or(regular, |at| {
             at.max(cx.now.instant + FLUSH_INTERVAL).min(regular)
         });

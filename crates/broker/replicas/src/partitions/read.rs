@@ -176,9 +176,9 @@ impl PartitionState {
             });
         }
         let readable = request.offset < end;
-        // An empty response would keep the consumer on this replica while new records are committed
-        // on other brokers. A follower rejects only consumers that were redirected to it because of
-        // their rack.
+        // If this replica may be stale, send the consumer elsewhere instead of returning an empty
+        // response while other brokers commit new records. A follower does this only for consumers
+        // that were redirected to it because of their rack.
         let is_redirectable =
             matches!(request.reader, Reader::Consumer(_)) && (is_leader || near.is_some());
         if !readable && is_redirectable && self.replica.may_be_stale() {

@@ -9,8 +9,8 @@ use crate::reports::withdrawals::{WithdrawalDecision, WriteImpact};
 use crate::runtime::context::Context;
 
 impl Replicas {
-    /// While a listener is closed, withdraws every replica that its partition can do without.
-    /// Restores the replicas once the listener is open again.
+    /// While a listener is closed, gives up leadership and ISR membership wherever enough other
+    /// replicas remain. The replicas become eligible again once the listener reopens.
     pub fn check_listeners(&self, cx: &mut Context<'_>, is_any_closed: bool) {
         let replicas = is_any_closed.then(|| self.partitions.all());
         let directories = replicas.iter().flatten().map(|it| it.directory).collect();

@@ -85,8 +85,8 @@ impl Replicas {
 
     fn probe_if_due(&self, cx: &mut Context<'_>, leader: BrokerId) {
         let (config, image) = (&self.shared.config, self.shared.image.load());
-        // Shorter than a broker session, so that a report is withdrawn in time when the link
-        // recovers.
+        // Time out before a broker session would, so that the leader is soon reported as reachable
+        // again when the network recovers.
         let timeout = config.session_timeout * 2 / 3;
         let Some(to) = self
             .shared

@@ -138,7 +138,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn batches_cover_all_partitions_and_then_repeat() {
+    fn report_batches_cycle_through_all_partitions() {
         let mut state = State::default();
         for index in 0..100_000 {
             let report = Report {

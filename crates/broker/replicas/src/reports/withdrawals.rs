@@ -43,12 +43,12 @@ impl DiskFlags {
         flag.store(true, Ordering::Relaxed);
     }
 
-    /// Returns whether an append has lacked a file descriptor since the previous call.
+    /// Returns whether an append has failed for lack of file descriptors since the previous call.
     pub(crate) fn take_lacked_descriptor(&self) -> bool {
         self.lacked_descriptor.swap(false, Ordering::Relaxed)
     }
 
-    /// Returns whether an append has lacked space since the previous call.
+    /// Returns whether an append has failed for lack of disk space since the previous call.
     pub(crate) fn take_lacked_space(&self) -> bool {
         self.lacked_space.swap(false, Ordering::Relaxed)
     }
@@ -73,7 +73,7 @@ pub struct ImpairedDirectories {
 struct State {
     /// The directories that had the problem at the last update.
     current: BTreeSet<usize>,
-    /// The last time that each unrecovered directory had the problem.
+    /// When the problem was last seen in each directory that has not recovered yet.
     last_seen: BTreeMap<usize, Instant>,
 }
 
@@ -159,7 +159,7 @@ pub(crate) enum WithdrawalDecision {
     Needed,
     /// The other replicas can continue without this one.
     Dispensable,
-    /// The replica is the leader and has just been withdrawn.
+    /// The replica is the leader and has just asked to give up leadership.
     TransfersLeadership,
 }
 
@@ -204,11 +204,11 @@ impl Replicas {
         }
     }
 
-    /// Returns whether enough other ISR members can lead, and can therefore also accept writes.
+    /// Returns whether enough other ISR members are able to lead and accept writes.
     ///
-    /// A leader needs only one successor if enough replicas are active, because followers that
-    /// cannot reach it may catch up with the successor. The same applies to a leader that cannot
-    /// acknowledge writes anyway.
+    /// Normally `min_in_sync` of them are required. For a leader, one is sufficient if it cannot
+    /// acknowledge writes anyway, or if at least `min_in_sync` other replicas are on active
+    /// brokers, since those may catch up with the new leader.
     fn is_dispensable(
         &self,
         image: &Image,
@@ -232,7 +232,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn directory_recovers_after_recovery_time_without_problem() {
+    fn directory_recovers_once_problem_is_absent_for_recovery_time() {
         let directories = ImpairedDirectories::default();
         let update = |seconds, current: &[usize]| {
             let now = Instant(0) + Duration::from_secs(seconds);

@@ -181,7 +181,7 @@ impl Controllers {
         let State {
             voters, contacted, ..
         } = &mut *state;
-        // A bootstrap controller's ID changes when the real one is learned.
+        // Compare voters, not IDs: a bootstrap controller's ID is only a placeholder at first.
         let Some(active) = voters.iter().find(|voter| voter.id == active) else {
             return;
         };

@@ -15,8 +15,7 @@ use crate::locked;
 use crate::runtime::sync::Mutex;
 use crate::waiting::{FetchSession, PendingDelete, PendingMarkers, PendingProduce};
 
-/// Obsolete entries are removed once the queue has grown to twice its size after the last sweep,
-/// plus this number.
+/// Obsolete entries are swept when the queue length reaches `2 * len_after_sweep + SWEEP_SLACK`.
 const SWEEP_SLACK: usize = 64;
 
 /// The action to take when a deadline expires.

@@ -54,8 +54,8 @@ impl<T> WatchedLock<T> {
         self.poll(HANG_RETRIES, || pause(RETRY_INTERVAL))
     }
 
-    /// Returns how many calls in a row, including this one, have found the same holder. Never
-    /// waits.
+    /// Returns how many consecutive calls, including this one, have found the lock held by the same
+    /// holder. Never waits.
     pub(crate) fn check_holder(&self) -> u32 {
         match self.try_lock() {
             Some(_) => 0,
@@ -95,7 +95,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_first_poll_waits_for_stalled_holder() {
+    fn repeated_lock_attempt_fails_immediately_while_holder_is_stalled() {
         let (lock, mut pauses) = (WatchedLock::new(()), 0);
         let stalled = lock.lock();
         for retries in [10, 10, 100, 100, 10] {

@@ -242,7 +242,7 @@ mod tests {
     }
 
     #[test]
-    fn completion_before_handler_finishes_keeps_result() {
+    fn early_successful_completion_keeps_handler_result() {
         let pending = pending();
         pending.open(SLOT);
         assert!(pending.complete(SLOT, |_| {}).is_none(), "still filling");
@@ -251,7 +251,7 @@ mod tests {
     }
 
     #[test]
-    fn failure_before_handler_finishes_is_not_overwritten() {
+    fn early_failure_is_not_overwritten_by_handler_result() {
         let pending = pending();
         pending.open(SLOT);
         let failed = ErrorCode::NotLeaderOrFollower.code();

@@ -145,7 +145,7 @@ fn partitions_added_during_completion_join_next_transaction() {
 }
 
 #[test]
-fn only_first_of_two_waiting_init_requests_succeeds() {
+fn only_first_of_two_waiting_init_producer_id_requests_succeeds() {
     let mut simulation = Simulation::new();
     simulation.writes_markers = false;
     let first = simulation.init(None).expect("begins");

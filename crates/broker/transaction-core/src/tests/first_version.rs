@@ -7,7 +7,7 @@ use crate::TransactionError::{
 use crate::*;
 
 #[test]
-fn epoch_is_unchanged_and_retried_end_txn_succeeds() {
+fn retried_end_txn_succeeds_without_epoch_bump() {
     let mut simulation = Simulation::with_version(TransactionVersion::FIRST);
     let first = simulation.init(None).expect("begins");
     assert_eq!(simulation.end(first, false), Err(InvalidState));

@@ -5,7 +5,7 @@ use crate::TransactionError::{ConcurrentTransactions, InvalidTimeout, ProducerFe
 use crate::*;
 
 #[test]
-fn each_init_bumps_epoch_and_fences_previous_producer() {
+fn init_producer_id_fences_previous_producer() {
     let mut simulation = Simulation::new();
     assert_eq!(simulation.init(None), Ok(producer(1000, 0)));
     assert_eq!(simulation.init(None), Ok(producer(1000, 1)));
@@ -31,7 +31,7 @@ fn producer_can_reinitialize_until_it_is_fenced() {
 }
 
 #[test]
-fn init_aborts_open_transaction_and_requires_retry() {
+fn init_producer_id_aborts_open_transaction() {
     for version in [TransactionVersion::FIRST, TransactionVersion::EPOCH_BUMP] {
         let mut simulation = Simulation::with_version(version);
         let old = simulation.init(None).expect("begins");
@@ -54,7 +54,7 @@ fn init_aborts_open_transaction_and_requires_retry() {
 }
 
 #[test]
-fn init_replaces_producer_id_with_exhausted_epochs() {
+fn new_producer_id_is_assigned_when_epochs_are_exhausted() {
     let mut simulation = Simulation::new();
     let mut last = simulation.init(None).expect("begins");
     while last.epoch.0 < i16::MAX - 1 {

@@ -73,7 +73,7 @@ impl JoinFailures {
                 JoinFailure::Rejected { .. } => now,
             };
         }
-        // The previous process's session may expire at any moment, so the first retries are fast.
+        // Retry quickly at first: this broker's session from before a restart may expire soon.
         let pause = RETRY_BACKOFF * 2_u32.saturating_pow(self.attempts.min(16));
         self.attempts = self.attempts.saturating_add(1);
         let is_due =
@@ -242,7 +242,7 @@ mod tests {
     }
 
     #[test]
-    fn rejection_warning_is_delayed_until_cause_is_known_or_timeout() {
+    fn rejection_with_unknown_cause_is_not_logged_immediately() {
         let rejected = JoinFailure::Rejected {
             controller: BrokerId(1),
             error: ErrorCode::UnsupportedVersion,

@@ -414,8 +414,8 @@ impl Lifecycle {
         self.finish_shutdown(listener, cx);
     }
 
-    /// Returns whether a shutdown has gone a full session timeout without a controller response.
-    /// Any active controller considers the broker dead by then. This happens when a whole cluster
+    /// Returns whether the controller has not responded for a full session timeout during shutdown.
+    /// By then, any active controller considers the broker dead. This happens when a whole cluster
     /// shuts down and the last nodes have no quorum.
     fn session_expired_during_shutdown(&self, now: Now) -> bool {
         let state = locked(&self.state);

@@ -66,8 +66,8 @@ struct State {
     requests_sent: u64,
     not_before: Instant,
     snapshot: Option<Snapshot>,
-    /// Whether a request has failed since the last response that made progress or had no new
-    /// records.
+    /// Whether a request has failed since the last successful response. A response counts as
+    /// successful if it made progress or had no new records.
     is_stalled: bool,
     /// Whether the image has reached this process's registration. Earlier changes are not acted on,
     /// because replaying them one by one would make the broker lead partitions in obsolete epochs.
@@ -148,8 +148,8 @@ impl MetadataFetcher {
         locked(&self.state).in_flight = None;
     }
 
-    /// Returns the time at which the in-flight request was sent, or `None` unless all records below
-    /// `high_watermark` have been applied.
+    /// Returns the send time of the in-flight request if all records below `high_watermark` have
+    /// been applied, and `None` otherwise.
     fn caught_up_at(&self, high_watermark: Offset) -> Option<Instant> {
         let state = locked(&self.state);
         let request = state.in_flight.as_ref()?;

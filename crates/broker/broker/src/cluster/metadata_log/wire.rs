@@ -29,9 +29,9 @@ pub(super) struct FetchPosition {
     pub(super) leader_epoch: ControllerEpoch,
 }
 
-/// Returns the replica ID for metadata fetches. On a node that is also a voter, the controller
-/// already fetches with the node ID and only its position may count towards the quorum, so the
-/// broker fetches as a client.
+/// Returns the replica ID for metadata fetches. If this node is also a voter, the broker fetches as
+/// a client: the local controller already uses the node ID, and the broker's fetch offset must not
+/// count towards the quorum.
 fn metadata_replica_id(shared: &Shared) -> i32 {
     let mut voters = shared.config.quorum.voters.iter();
     let is_voter = voters.any(|voter| voter.id == shared.id);

@@ -1,8 +1,9 @@
-//! Tracks recently fenced brokers, which topic metadata responses keep listing for a while even
+//! Tracks recently fenced brokers. Topic metadata responses keep listing them for a while, even
 //! though they lead no partitions.
 //!
-//! When a response omits a broker, librdkafka forgets the broker along with the leaders of the
-//! partitions that it is moving away from it, and waits a second before it looks them up again.
+//! This works around librdkafka's behavior: if a response omits a broker, the client also drops the
+//! leader information for that broker's former partitions, and waits a second before it refreshes
+//! them.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

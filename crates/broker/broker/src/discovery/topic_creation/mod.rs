@@ -107,8 +107,8 @@ pub(crate) fn create_and_park(
 
 fn send_create_topics(discovery: &Discovery, cx: &mut Context<'_>, to_create: &[TopicName]) {
     let image = discovery.shared.image.load();
-    // Fenced brokers count: the controller assigns replicas to them, and a replication factor that
-    // was reduced during an outage would stay reduced.
+    // Include fenced brokers. The controller assigns replicas to them too, and excluding them
+    // during an outage could permanently lower the topic's replication factor.
     let registered = image.brokers().len();
     let mut topics: Vec<_> = to_create
         .iter()
@@ -147,8 +147,8 @@ fn on_topics_created(
         topics.all(|topic| topic.error_code != not_controller)
     });
     let Some(response) = accepted else {
-        // The outcome is unknown. Retry the topics that requests are still waiting for with the
-        // active controller.
+        // The outcome is unknown. Resend the topics that still have waiting requests to the active
+        // controller.
         discovery
             .shared
             .controllers
@@ -205,7 +205,8 @@ fn cache_errors<'a>(
     cache.extend(errors);
 }
 
-/// Retries the creation of awaited topics that neither exist nor are in flight.
+/// Retries topic creation for parked requests, skipping topics that exist or are already being
+/// created.
 pub(crate) fn resume(discovery: &Discovery, cx: &mut Context<'_>) {
     let image = discovery.shared.image.load();
     let to_create: Vec<TopicName> = {

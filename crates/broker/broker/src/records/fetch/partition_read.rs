@@ -113,7 +113,7 @@ impl PartitionRead {
             key,
             data,
             last_sent,
-            // If records are left, the new high watermark is sent with them.
+            // If more records remain, a later response carries the new high watermark.
             has_update: requested.last_sent != last_sent && !outcome.reached_limit,
             has_more: outcome.reached_limit,
             is_throttled: false,

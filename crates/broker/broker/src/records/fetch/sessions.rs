@@ -381,7 +381,7 @@ mod tests {
     }
 
     #[test]
-    fn forgotten_partition_stays_watched_when_added_again() {
+    fn readding_forgotten_partition_reuses_its_watch() {
         let session = FetchSession::new(1, None);
         session.put(key(0), session_partition());
         session.watch(&key(0), 7);
@@ -423,7 +423,7 @@ mod tests {
     }
 
     #[test]
-    fn parked_fetch_is_released_when_superseded_evicted_or_closed() {
+    fn displacing_parked_fetch_releases_it() {
         let sessions = FetchSessions::new(1, 0);
         let first = sessions.begin(NOW, consumer(0, 0)).unwrap().session;
         assert!(first.park(fetch(0)).is_ok());
@@ -491,7 +491,7 @@ mod tests {
     }
 
     #[test]
-    fn follower_session_uses_no_slot_and_ends_with_its_connection() {
+    fn follower_session_is_tied_to_connection_instead_of_cache_slot() {
         let sessions = FetchSessions::new(1, 40);
         let follower = ConnectionId(5);
         let id = sessions

@@ -101,8 +101,8 @@ pub(super) fn update_session(session: &FetchSession, version: i16, body: &FetchR
             TopicRef::Name(TopicName::trusted(name))
         }
     };
-    // Removals come first, unlike in Kafka: followers from earlier releases put a re-added
-    // partition in both lists.
+    // Unlike Kafka, apply removals first: followers on earlier releases list a re-added partition
+    // as both forgotten and added.
     for topic in &body.forgotten_topics_data {
         let session_topic = topic_ref(&topic.topic, topic.topic_id);
         for &partition in &topic.partitions {

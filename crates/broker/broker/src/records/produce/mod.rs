@@ -155,8 +155,8 @@ fn append_all(
         let resolved = find_topic(request.topics(&image), request.version(), topic);
         let mut logs_registered = false;
         for (partition_index, data) in topic.partition_data.iter().enumerate() {
-            // One new log suggests that the remaining partitions need logs too. Register them in
-            // one batch, once per topic, to avoid a directory flush for each.
+            // If an append had to create its log, the topic's other partitions probably will too.
+            // Register them together to avoid one directory flush per partition.
             if cx.effects.has_new_log
                 && !std::mem::replace(&mut logs_registered, true)
                 && let Ok((topic_id, _)) = &resolved

@@ -193,7 +193,7 @@ impl ListenerSecurity {
 
     fn validate_listener(&self, listener: &str, proposed: &SecurityValues) -> Result<(), String> {
         let settings = self.build(listener, proposed)?;
-        // The other nodes still use this node's current credentials.
+        // The new settings must still accept the credentials that other nodes use.
         if let (Some(current), Some(new)) = (self.config().sasl.get(listener), &settings.sasl) {
             checks::check_node_login(current, new, current.node_user.as_ref())?;
         }

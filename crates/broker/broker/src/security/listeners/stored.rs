@@ -129,8 +129,8 @@ impl ListenerSettingsUpdater {
         let Some(request_data) = frame.ok().and_then(|frame| frame.into_bytes().ok()) else {
             return log_reencryption(Err("an encrypted value is too long".to_owned()));
         };
-        // The envelope has no client principal or address, so the controller authorizes the request
-        // against this broker's principal.
+        // Without a client principal or address in the envelope, the controller authorizes the
+        // request as this broker.
         let envelope = EnvelopeRequest {
             request_data,
             request_principal: None,

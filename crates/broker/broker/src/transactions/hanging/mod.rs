@@ -78,13 +78,13 @@ struct State {
     lookup: Option<Lookup>,
     /// Number of locally led partitions whose oldest transaction is late.
     late_partitions: usize,
-    /// The broker without transaction support about which a warning has been logged.
+    /// The last broker that was logged as lacking transaction support.
     warned_about: Option<BrokerId>,
 }
 
 impl State {
-    /// Warns once if a broker has been downgraded to a release without transactions while some are
-    /// open.
+    /// Warns once if transactions are open and a broker has been downgraded to a release that does
+    /// not support them.
     fn warn_about_downgraded_broker(&mut self, shared: &Shared, is_any_open: bool) {
         let old_broker = shared.image.load().transaction_version().err();
         let old_broker = old_broker.filter(|_| is_any_open);
@@ -217,8 +217,8 @@ impl HangingTransactions {
             return self.evaluate_lookup(cx);
         }
         for coordinator in waiting {
-            // List all real states too. Kafka would match nothing if the only filter were an
-            // unknown state.
+            // Include all real states, because on a Kafka broker `UNFILTERED` alone is an unknown
+            // state and matches nothing.
             let states = transaction_core::State::names().chain([UNFILTERED]);
             let request = ListTransactionsRequest {
                 state_filters: states.map(Text::from).collect(),

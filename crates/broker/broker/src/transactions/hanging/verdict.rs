@@ -62,8 +62,8 @@ impl Description {
             return ABORT;
         }
         match &*state.transaction_state {
-            // The ongoing transaction is a later one. Its marker must not decide the outcome of the
-            // older transaction.
+            // The producer has begun a newer transaction. Abort the old one now, or the newer
+            // transaction's marker would end both.
             "Ongoing" if state.producer_epoch > epoch.0 => ABORT,
             "Ongoing" => match state.topics.iter().find(|it| it.topic == topic) {
                 Some(topic) if topic.partitions.contains(&partition.0) => Verdict::Open,
@@ -71,9 +71,9 @@ impl Description {
                 None if !self.is_unfiltered => Verdict::Inconclusive,
                 _ => ABORT,
             },
-            // Without an epoch bump, the last commit may belong to a later transaction, either of
-            // the same producer in this epoch or of a restarted producer in the next. It proves
-            // nothing.
+            // Without an epoch bump, `CompleteCommit` does not prove that this transaction
+            // committed. It may refer to a later transaction in the same epoch or, after a producer
+            // restart, in the next one.
             "Empty" | "CompleteAbort" | "CompleteCommit" | "Dead" => ABORT,
             COMMITTED_WITH_EPOCH_BUMP => Verdict::Hanging {
                 committed: epoch.0.checked_add(1) == Some(state.producer_epoch),
@@ -118,7 +118,7 @@ mod tests {
     }
 
     #[test]
-    fn missing_id_or_topic_aborts_only_if_response_is_unfiltered() {
+    fn transaction_missing_from_filtered_response_is_not_aborted() {
         for states in [&[][..], &[state("Ongoing", 4, &[])]] {
             assert_eq!(verdict(true, states), ABORT);
             assert_eq!(verdict(false, states), Verdict::Inconclusive);
@@ -126,7 +126,7 @@ mod tests {
     }
 
     #[test]
-    fn explicit_state_gives_same_verdict_filtered_or_unfiltered() {
+    fn verdict_for_reported_transaction_does_not_depend_on_filtering() {
         for (state, expected) in [
             (state("Ongoing", 4, &[0, 1]), Verdict::Open),
             (state("Ongoing", 4, &[0]), ABORT),
@@ -145,7 +145,7 @@ mod tests {
     }
 
     #[test]
-    fn hanging_transaction_commits_only_after_matching_epoch_bump() {
+    fn hanging_transaction_commits_only_if_epoch_bump_proves_commit() {
         for (name, epoch, committed) in [
             (COMMITTED_WITH_EPOCH_BUMP, 5, true),
             (COMMITTED_WITH_EPOCH_BUMP, 4, false),

@@ -35,7 +35,7 @@ fn config(stored: &str, secret: Option<&str>, old_secret: Option<&str>) -> Passw
 }
 
 #[test]
-fn values_from_kafka_are_decrypted_with_the_current_or_old_secret() {
+fn passwords_encrypted_by_kafka_can_be_decrypted() {
     for stored in FROM_KAFKA.lines() {
         let decode = |secret, old| decode(Some(&config(stored, secret, old)), stored);
         assert_eq!(decode(Some(SECRET), None).as_deref(), Ok(PASSWORD));
