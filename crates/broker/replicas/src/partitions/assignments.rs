@@ -24,7 +24,7 @@ impl Replicas {
             }
             self.requested_directories.remove_topic(*id);
             if removal.cause == RemovalCause::ByRecord {
-                self.note_strays_removed(cx.now, *id, None);
+                self.mark_strays_for_deletion(cx.now, *id, None);
             }
         }
         for (id, change) in &delta.topics {
@@ -58,7 +58,7 @@ impl Replicas {
         image: &Image,
         topic: &metadata::Topic,
     ) {
-        self.note_strays_removed(cx.now, topic.id, None);
+        self.mark_strays_for_deletion(cx.now, topic.id, None);
         let settings = self.shared.partition_settings(image, topic.name.as_str());
         for (&index, registration) in topic.partitions.iter() {
             let name = TopicPartition {
@@ -95,7 +95,7 @@ impl Replicas {
         }
         if !after.replicas.contains(&self.shared.id) {
             self.stop_hosting(cx, topic_id, index, RemovalCause::ByRecord);
-            self.note_strays_removed(cx.now, topic_id, Some(index));
+            self.mark_strays_for_deletion(cx.now, topic_id, Some(index));
             return;
         }
         let name = TopicPartition {
@@ -175,7 +175,12 @@ impl Replicas {
 
     /// Allows the `-stray` directories of a deleted topic or partition to be removed once their
     /// retention time has passed.
-    fn note_strays_removed(&self, now: Now, topic: TopicId, partition: Option<PartitionIndex>) {
+    fn mark_strays_for_deletion(
+        &self,
+        now: Now,
+        topic: TopicId,
+        partition: Option<PartitionIndex>,
+    ) {
         for directory in self.directories.lock().iter().flatten() {
             if let Err(error) = directory.mark_strays_removed(topic, partition, now.wall) {
                 tracing::warn!(%error, "cannot mark a -stray directory for deletion");
