@@ -424,7 +424,7 @@ fn dynamic_change_that_breaks_connections_between_nodes_is_rejected() {
 }
 
 #[test]
-fn dynamic_change_of_certificate_names_must_be_allowed() {
+fn dn_or_san_change_is_rejected_unless_enabled() {
     let settings = ["ssl.allow.dn.changes", "ssl.allow.san.changes"];
     for allowed in settings {
         let cluster = Cluster::start(&format!("{allowed}=true"));

@@ -9,8 +9,8 @@ use metadata_store::secure_access;
 use settings::ZookeeperConfig;
 
 /// Minimum timeout for the first connection, long enough for ZooKeeper servers that start at the
-/// same time as the node. It expires before the broker's registration timeout, so that the operator
-/// gets an error that mentions ZooKeeper.
+/// same time as the node. With default settings it expires before the broker's registration
+/// timeout, so that the operator gets an error that mentions ZooKeeper.
 const FIRST_CONNECTION_MIN: Duration = Duration::from_secs(50);
 
 /// Returns the client settings for the servers in `zookeeper.connect`. Used by nodes and by

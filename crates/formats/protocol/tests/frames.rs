@@ -83,7 +83,7 @@ fn unsupported_api_versions_request_gets_version_0_response() {
 }
 
 #[test]
-fn header_errors_distinguish_key_version_and_malformed_bytes() {
+fn each_kind_of_invalid_header_has_its_own_error() {
     let error = |bytes: &'static [u8]| {
         decode_request_header(Bytes::from_static(bytes)).expect_err("refused")
     };

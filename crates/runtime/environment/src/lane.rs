@@ -14,7 +14,7 @@ pub enum Lane {
     Metadata,
     /// Admin requests that a broker forwards to the controller.
     Forward,
-    /// Long polls of a follower.
+    /// Follower fetches (long polls).
     Fetch,
     /// Follower fetches (long polls) for partitions whose records count as replicated only after a
     /// flush.

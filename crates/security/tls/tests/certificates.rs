@@ -227,8 +227,8 @@ fn certificate_without_its_private_key_is_rejected() {
     }
 }
 
-/// This includes fields that are hidden from `webpki`, such as the basic constraints of an end
-/// entity.
+/// Also covers fields that are not passed to `webpki`, such as the basic constraints of an
+/// end-entity certificate.
 #[test]
 fn modifying_any_byte_invalidates_certificate() {
     let mut pair = Pair::new(

@@ -43,8 +43,8 @@ pub(crate) struct DirectoryState {
     space: FreeSpace,
     /// Total bytes that all logs have preallocated beyond their ends.
     pub(crate) reserved: Arc<AtomicU64>,
-    /// The metadata partition. Its log may use the reserved disk space, and may still be open at a
-    /// clean shutdown because the controller closes it later.
+    /// The metadata partition. Its log is exempt from the free-space reserve, and may still be open
+    /// at a clean shutdown because the controller closes it later.
     metadata_partition: Mutex<Option<TopicPartition>>,
     /// Whether the directory is closed. Further writes would invalidate the clean shutdown marker.
     closed: AtomicBool,

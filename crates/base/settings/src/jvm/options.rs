@@ -22,7 +22,7 @@ pub(super) enum Program {
 enum Splitting {
     /// An unquoted shell expansion: splits at all whitespace.
     Shell,
-    /// The JVM: quotation marks protect whitespace, and are removed.
+    /// JVM rules: splits at whitespace outside quotes, and strips the quotes.
     Java,
 }
 

@@ -33,9 +33,7 @@ pub(super) const PROOFS: &[Coverage] = &[
         ],
     },
     Coverage {
-        tests: &[
-            "crates/highwater/tests/tls.rs::dynamic_change_of_certificate_names_must_be_allowed",
-        ],
+        tests: &["crates/highwater/tests/tls.rs::dn_or_san_change_is_rejected_unless_enabled"],
         levels: &[File],
         keys: &["ssl.allow.dn.changes", "ssl.allow.san.changes"],
     },

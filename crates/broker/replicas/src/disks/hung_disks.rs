@@ -5,7 +5,8 @@
 //! either. If the thread that runs background work hangs, no metadata is applied. In both cases the
 //! broker's heartbeats ask the controller to fence it.
 
-// The flag is only a hint, so the scheduler tests need not reorder its accesses.
+// Uses the atomics of `std`, not of `shuttle`: the hung flag is only a hint, so the concurrency
+// tests need not explore its interleavings.
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use crate::Replicas;

@@ -1,10 +1,10 @@
 //! Withdraws replicas on full or slow disks from leadership and from the ISR.
 //!
 //! A withdrawn replica is reported in the `LOST` directory. The controller then removes it from the
-//! ISR and does not elect it, but keeps it in the ELR as usual. It keeps its log and keeps
-//! fetching, and rejoins the ISR when it has recovered or the partition needs it. A leader
-//! withdraws only if it has a successor, and a follower only if the others can commit without it.
-//! Both return as soon as the partition has no leader.
+//! ISR and does not elect it, but keeps it in the ELR as usual. The replica keeps its log and
+//! continues to fetch, and rejoins the ISR when it has recovered or the partition needs it. A
+//! leader withdraws only if it has a successor, and a follower only if the others can commit
+//! without it. A withdrawal is cancelled as soon as the partition has no leader.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

@@ -51,7 +51,8 @@ impl State {
     }
 }
 
-/// Returns the cluster operation required by an API that is not authorized as a job.
+/// Returns the cluster operation that `api` requires, or `None` if it is not checked here. Requests
+/// that run as jobs are authorized separately.
 fn required_operation(api: ApiKey) -> Option<Operation> {
     match api {
         ApiKey::Fetch

@@ -107,7 +107,7 @@ impl PartitionSnapshot {
 }
 
 /// Returns the offset up to which two logs are identical: the smaller end offset of their newest
-/// common epoch. Returns `None` if they have no known epoch in common.
+/// common epoch. Returns `None` if both logs report epochs but have none in common.
 pub(crate) fn common_prefix(a: &ReplicaLog, b: &ReplicaLog) -> Option<i64> {
     if a.epochs.is_empty() || b.epochs.is_empty() {
         // Without epochs, assume that one log is a prefix of the other.

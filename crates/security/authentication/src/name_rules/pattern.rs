@@ -238,7 +238,8 @@ impl Translator<'_> {
         Ok("(".to_owned())
     }
 
-    /// Applies `(?i-s)` to the rest of the enclosing group, or opens a group for `(?i-s:`.
+    /// Parses inline flags. `(?flags)` applies to the rest of the enclosing group, and `(?flags:`
+    /// opens a non-capturing group.
     fn flags(&mut self) -> Result<String, String> {
         let mut enable = true;
         loop {

@@ -21,9 +21,9 @@ pub enum Restart {
     New,
     /// The previous run flushed and closed every log.
     Clean {
-        /// The last broker epoch. [`BrokerEpoch::NOT_NUMBERED`] if Kafka's marker has none.
-        /// [`BrokerEpoch::NONE`] if Highwater never registered, or has not yet reported a possible
-        /// data loss in a registration.
+        /// The broker epoch of the previous run. [`BrokerEpoch::NOT_NUMBERED`] if Kafka wrote the
+        /// marker without an epoch. [`BrokerEpoch::NONE`] if the broker never registered, or may
+        /// have lost data and has not registered since.
         broker_epoch: BrokerEpoch,
     },
     /// The process crashed but the operating system kept running, so even unflushed writes are

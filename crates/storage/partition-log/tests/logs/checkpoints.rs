@@ -96,7 +96,7 @@ fn delayed_checkpoint_omits_deleted_log() {
 }
 
 #[test]
-fn delayed_checkpoint_does_not_write_to_released_directory() {
+fn pending_checkpoint_writes_nothing_after_close_or_crash() {
     for release in [Fixture::close_clean, Fixture::crash_process] {
         let (mut fixture, checkpoint) = with_pending_checkpoint();
         release(&mut fixture);

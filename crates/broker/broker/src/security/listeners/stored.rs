@@ -73,7 +73,8 @@ impl ListenerSettingsUpdater {
         }
     }
 
-    /// Applies the settings of a later image if `delta` sets or deletes any.
+    /// Applies the security settings in `image` if `delta` changes any of them, for this broker or
+    /// as a cluster default.
     pub(crate) fn update(&self, image: &Image, delta: &Delta) {
         if delta.configs.is_empty() {
             return;

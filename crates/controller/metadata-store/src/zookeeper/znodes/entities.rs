@@ -31,7 +31,8 @@ const QUOTAS: [(&str, bool); 5] = [
     ("connection_creation_rate", true),
 ];
 
-/// The quota entity that a znode configures. Only named users have credentials.
+/// The user, client ID or IP address that a config znode belongs to. The znode of a non-default
+/// user may also hold SCRAM credentials.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) struct Entity(QuotaEntity);
 
