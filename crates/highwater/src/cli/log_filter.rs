@@ -20,9 +20,14 @@ pub(super) fn parse(filter: &str) -> Option<Targets> {
     let parsed: Targets = filter.parse().ok()?;
     let mut targets = parsed.clone();
     for (former, current) in moved_modules() {
+        // The `replicas` crate was split off before 0.2.0. Since then the filter `broker` has not
+        // selected it, so only a filter that names one of the former modules does.
+        let needs_module = former.starts_with("broker::") && current.starts_with("replicas::");
+        let selects_former =
+            |prefix: &str| former.starts_with(prefix) && (!needs_module || prefix.contains("::"));
         let most_specific = parsed
             .iter()
-            .filter(|(prefix, _)| former.starts_with(prefix) || current.starts_with(prefix))
+            .filter(|(prefix, _)| selects_former(prefix) || current.starts_with(prefix))
             .max_by_key(|(prefix, _)| prefix.len());
         if let Some((prefix, level)) = most_specific
             && !current.starts_with(prefix)
@@ -46,14 +51,21 @@ mod tests {
     }
 
     #[test]
+    fn crate_filter_selects_modules_of_last_release() {
+        assert!(enables_debug(
+            "coordination=debug",
+            "metadata_store::zookeeper::election"
+        ));
+        assert!(enables_debug(
+            "debug,broker=warn",
+            "replicas::partitions::hosting"
+        ));
+    }
+
+    #[test]
     fn filter_with_old_module_path_matches_moved_module() {
         for (former, current) in moved_modules() {
-            let former_crate = former.split("::").next().unwrap();
             assert!(enables_debug(&format!("warn,{former}=debug"), current));
-            assert!(enables_debug(
-                &format!("warn,{former_crate}=debug"),
-                current
-            ));
             assert!(!enables_debug(&format!("debug,{former}=warn"), current));
             assert!(!enables_debug("warn", current));
         }

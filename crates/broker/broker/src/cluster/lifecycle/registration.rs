@@ -51,6 +51,7 @@ impl Registration {
         directories: &[LogDirectory],
     ) -> Self {
         let ids: Vec<_> = directories.iter().map(LogDirectory::id).collect();
+        // This text is stored, so renaming a type or field that it prints changes the format.
         let contents = format!(
             "{endpoints:?} {:?} {ids:?} {:?}",
             config.rack,
