@@ -7,8 +7,7 @@ const CLIENTS: &str =
 const PARTITIONS: &str =
     "testing/simulator/tests/effects/quotas.rs::controller_mutation_quota_uses_configured_windows";
 const CONNECTIONS: &str = "testing/simulator/tests/effects/quotas.rs::connection_rate_limits_apply_from_every_config_source";
-const REFUSED: &str = "crates/security/quota-core/tests/usage.\
-                       rs::listener_quota_delays_connections_and_ip_quota_closes_them";
+const REFUSED: &str = "crates/security/quota-core/tests/usage.rs::listener_quota_delays_connections_and_ip_quota_closes_them";
 const REPLICAS: &str = "testing/simulator/tests/effects/quotas.rs::replication_throttles_apply_from_every_config_source";
 const REPLICATION: &str =
     "testing/simulator/tests/effects/quotas.rs::replication_throttle_uses_configured_windows";

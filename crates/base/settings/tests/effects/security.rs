@@ -7,8 +7,7 @@ pub(super) const PROOFS: &[Coverage] = &[
     Coverage {
         tests: &[
             "crates/base/settings/src/tls.rs::tls_settings_apply_from_file_and_dynamically",
-            "crates/highwater/tests/tls.\
-             rs::client_must_trust_listener_certificate_which_can_be_replaced",
+            "crates/highwater/tests/tls.rs::client_verifies_listener_certificate_before_and_after_replacement",
             "crates/highwater/tests/tls.rs::nodes_connect_to_each_other_over_tls",
             "crates/highwater/tests/tls.rs::required_client_auth_accepts_only_trusted_certificates",
             "crates/highwater/tests/tls.rs::changed_revocation_list_applies_without_a_restart",
@@ -40,10 +39,8 @@ pub(super) const PROOFS: &[Coverage] = &[
     Coverage {
         tests: &[
             "crates/base/settings/src/sasl/tests.rs::sasl_settings_apply_from_file_and_dynamically",
-            "crates/base/settings/src/sasl/tests.\
-             rs::inter_broker_credentials_come_from_listener_login_module",
-            "crates/base/settings/src/sasl/tests.\
-             rs::missing_empty_or_conflicting_sasl_settings_are_rejected",
+            "crates/base/settings/src/sasl/tests.rs::inter_broker_credentials_come_from_listener_login_module",
+            "crates/base/settings/src/sasl/tests.rs::missing_empty_or_conflicting_sasl_settings_are_rejected",
             "crates/highwater/tests/sasl.rs::plain_accepts_only_valid_credentials",
             "crates/highwater/tests/sasl.rs::nodes_authenticate_to_each_other_with_scram",
         ],
@@ -56,10 +53,8 @@ pub(super) const PROOFS: &[Coverage] = &[
     },
     static_settings(
         &[
-            "testing/simulator/tests/clusters/dynamic_security.\
-             rs::zookeeper_passwords_are_encrypted_with_per_broker_secret",
-            "testing/simulator/tests/clusters/dynamic_security.\
-             rs::old_encoder_secret_is_needed_for_one_restart_only",
+            "testing/simulator/tests/clusters/dynamic_security.rs::zookeeper_passwords_are_encrypted_with_per_broker_secret",
+            "testing/simulator/tests/clusters/dynamic_security.rs::old_encoder_secret_is_needed_for_one_restart_only",
         ],
         &[
             "password.encoder.cipher.algorithm",
@@ -75,8 +70,7 @@ pub(super) const PROOFS: &[Coverage] = &[
             "crates/highwater/tests/sasl.rs::plain_accepts_only_valid_credentials",
             "crates/highwater/tests/sasl.rs::nodes_authenticate_to_each_other_with_scram",
             "crates/security/logins/src/tests.rs::session_expires_unless_same_user_reauthenticates",
-            "crates/runtime/server/src/connection/tests.\
-             rs::unauthenticated_client_has_size_and_time_limits",
+            "crates/runtime/server/src/connection/tests.rs::unauthenticated_client_has_size_and_time_limits",
         ],
         &[
             "connection.failed.authentication.delay.ms",
@@ -89,8 +83,7 @@ pub(super) const PROOFS: &[Coverage] = &[
         &[
             "crates/base/settings/src/sasl/tests.rs::oauthbearer_requires_keys_audience_and_issuer",
             "crates/security/logins/src/tests.rs::oauth_session_lasts_until_token_expires",
-            "crates/security/authentication/src/oauth/tests.\
-             rs::token_needs_known_key_and_valid_claims",
+            "crates/security/authentication/src/oauth/tests.rs::token_with_unknown_key_or_invalid_claims_is_rejected",
         ],
         &[
             "sasl.oauthbearer.allow.unverified.audience",
@@ -105,11 +98,9 @@ pub(super) const PROOFS: &[Coverage] = &[
     static_settings(
         &[
             "crates/base/settings/src/sasl/tests.rs::oauthbearer_requires_keys_audience_and_issuer",
-            "crates/highwater/src/server/oauth/tests.\
-             rs::keys_are_fetched_from_url_and_errors_are_reported",
+            "crates/highwater/src/server/oauth/tests.rs::keys_are_fetched_from_url_and_errors_are_reported",
             "crates/highwater/src/server/oauth/tests.rs::token_is_fetched_with_client_credentials",
-            "crates/highwater/src/server/oauth/tests.\
-             rs::unresponsive_server_is_retried_with_exponential_backoff",
+            "crates/highwater/src/server/oauth/tests.rs::unresponsive_server_is_retried_with_exponential_backoff",
             "crates/highwater/src/server/oauth/tests.rs::token_request_fails_after_connect_timeout",
         ],
         &[
@@ -130,8 +121,9 @@ pub(super) const PROOFS: &[Coverage] = &[
         ],
     ),
     static_settings(
-        &["crates/controller/controller/src/tests/delegation_tokens.\
-           rs::token_is_renewable_up_to_max_lifetime_and_then_removed"],
+        &[
+            "crates/controller/controller/src/tests/delegation_tokens.rs::token_is_renewable_up_to_max_lifetime_and_then_removed",
+        ],
         &[
             "delegation.token.expiry.check.interval.ms",
             "delegation.token.expiry.time.ms",
@@ -140,16 +132,16 @@ pub(super) const PROOFS: &[Coverage] = &[
         ],
     ),
     static_settings(
-        &["crates/highwater/tests/sasl.\
-           rs::principal_mapping_rules_and_config_providers_are_applied"],
+        &[
+            "crates/highwater/tests/sasl.rs::principal_mapping_rules_and_config_providers_are_applied",
+        ],
         &["config.providers", "ssl.principal.mapping.rules"],
     ),
     static_settings(
         &[
             "crates/base/settings/src/jvm/tests.rs::default_trust_store_applies_if_no_other_is_set",
             "crates/base/settings/src/jvm/tests.rs::login_module_lists_restrict_mechanisms",
-            "crates/base/settings/src/jvm/tests.\
-             rs::provider_allowlist_applies_to_clients_but_not_server_file",
+            "crates/base/settings/src/jvm/tests.rs::provider_allowlist_applies_to_clients_but_not_server_file",
         ],
         &[
             "javax.net.ssl.trustStore",

@@ -8,15 +8,12 @@ use super::proof::{Coverage, dynamic_settings, static_settings, topic_overrides}
 
 const TOPICS: &str =
     "testing/simulator/tests/effects/topics.rs::topic_settings_apply_from_every_config_source";
-const COMPACTED: &str = "testing/simulator/tests/effects/compaction.\
-                         rs::topic_compaction_settings_apply_from_every_level";
+const COMPACTED: &str = "testing/simulator/tests/effects/compaction.rs::compaction_settings_apply_from_every_config_source";
 const CLEANER: &str = "testing/simulator/tests/effects/compaction.rs::log_cleaner_settings_apply_from_every_config_source";
 const MINIMUM: &str =
     "testing/simulator/tests/effects/replication.rs::min_isr_applies_from_every_config_source";
-const UNCLEAN: &str = "testing/simulator/tests/effects/replication.\
-                       rs::unclean_election_setting_applies_from_every_level";
-const LIMITS: &str = "testing/simulator/tests/effects/dynamic_configs.\
-                      rs::connection_limits_reach_driver_from_every_level";
+const UNCLEAN: &str = "testing/simulator/tests/effects/replication.rs::unclean_election_setting_applies_from_every_config_source";
+const LIMITS: &str = "testing/simulator/tests/effects/dynamic_configs.rs::connection_limits_apply_from_every_config_source";
 
 const DRIVER: &str = "crates/highwater/src/server/wiring.rs::network_settings_are_passed_to_driver";
 
@@ -116,8 +113,9 @@ pub(super) const PROOFS: &[Coverage] = &[
     topic_overrides(&[UNCLEAN], &["unclean.leader.election.enable"]),
     dynamic_settings(&[UNCLEAN], &["unclean.leader.election.enable"]),
     static_settings(
-        &["testing/simulator/tests/effects/groups.\
-           rs::join_is_rejected_outside_session_timeout_and_size_limits"],
+        &[
+            "testing/simulator/tests/effects/groups.rs::join_is_rejected_for_invalid_session_timeout_or_full_group",
+        ],
         &[
             "group.min.session.timeout.ms",
             "group.max.session.timeout.ms",
@@ -125,8 +123,7 @@ pub(super) const PROOFS: &[Coverage] = &[
         ],
     ),
     static_settings(
-        &["testing/simulator/tests/effects/groups.\
-             rs::new_group_waits_for_initial_rebalance_delay"],
+        &["testing/simulator/tests/effects/groups.rs::new_group_waits_for_initial_rebalance_delay"],
         &["group.initial.rebalance.delay.ms"],
     ),
     static_settings(
@@ -134,31 +131,36 @@ pub(super) const PROOFS: &[Coverage] = &[
         &["offset.metadata.max.bytes"],
     ),
     static_settings(
-        &["testing/simulator/tests/effects/groups.\
-           rs::offsets_topic_uses_configured_compression_codec"],
+        &[
+            "testing/simulator/tests/effects/groups.rs::offsets_topic_uses_configured_compression_codec",
+        ],
         &["offsets.topic.compression.codec"],
     ),
     static_settings(
-        &["testing/simulator/tests/effects/groups.\
-           rs::offsets_of_empty_group_expire_at_retention_check"],
+        &[
+            "testing/simulator/tests/effects/groups.rs::offsets_of_empty_group_expire_at_retention_check",
+        ],
         &[
             "offsets.retention.minutes",
             "offsets.retention.check.interval.ms",
         ],
     ),
     static_settings(
-        &["testing/simulator/tests/effects/groups.\
-           rs::coordinator_loads_offsets_in_chunks_of_load_buffer_size"],
+        &[
+            "testing/simulator/tests/effects/groups.rs::coordinator_loads_offsets_in_chunks_of_load_buffer_size",
+        ],
         &["offsets.load.buffer.size"],
     ),
     static_settings(
-        &["testing/simulator/tests/effects/groups.\
-           rs::offset_commit_times_out_waiting_for_replicas"],
+        &[
+            "testing/simulator/tests/effects/groups.rs::offset_commit_times_out_waiting_for_replicas",
+        ],
         &["offsets.commit.timeout.ms"],
     ),
     static_settings(
-        &["testing/simulator/tests/effects/topic_creation.\
-           rs::internal_topics_use_configured_settings"],
+        &[
+            "testing/simulator/tests/effects/topic_creation.rs::internal_topics_use_configured_settings",
+        ],
         &[
             "offsets.topic.num.partitions",
             "offsets.topic.replication.factor",
@@ -174,43 +176,49 @@ pub(super) const PROOFS: &[Coverage] = &[
         ],
     ),
     static_settings(
-        &["testing/simulator/tests/effects/topic_creation.\
-           rs::new_topic_uses_default_partition_count_and_replication_factor"],
+        &[
+            "testing/simulator/tests/effects/topic_creation.rs::new_topic_uses_default_partition_count_and_replication_factor",
+        ],
         &["num.partitions", "default.replication.factor"],
     ),
     static_settings(
-        &["testing/simulator/tests/effects/topic_creation.\
-           rs::unknown_topic_is_auto_created_unless_disabled"],
+        &[
+            "testing/simulator/tests/effects/topic_creation.rs::unknown_topic_is_auto_created_unless_disabled",
+        ],
         &["auto.create.topics.enable"],
     ),
     static_settings(
-        &["testing/simulator/tests/effects/topic_creation.\
-           rs::topic_can_be_deleted_unless_disabled"],
+        &[
+            "testing/simulator/tests/effects/topic_creation.rs::topic_can_be_deleted_unless_disabled",
+        ],
         &["delete.topic.enable"],
     ),
     static_settings(
-        &["testing/simulator/tests/effects/limits.\
-           rs::fetch_response_is_limited_by_fetch_max_bytes"],
+        &[
+            "testing/simulator/tests/effects/limits.rs::fetch_response_is_limited_by_fetch_max_bytes",
+        ],
         &["fetch.max.bytes"],
     ),
     static_settings(
-        &["testing/simulator/tests/effects/limits.\
-           rs::fetch_session_is_not_created_without_cache_slots"],
+        &[
+            "testing/simulator/tests/effects/limits.rs::fetch_session_is_not_created_without_cache_slots",
+        ],
         &["max.incremental.fetch.session.cache.slots"],
     ),
     static_settings(
-        &["testing/simulator/tests/effects/limits.\
-           rs::describe_topic_partitions_is_limited_by_partition_size_limit"],
+        &[
+            "testing/simulator/tests/effects/limits.rs::describe_topic_partitions_response_respects_partition_limit",
+        ],
         &["max.request.partition.size.limit"],
     ),
     static_settings(
-        &["testing/simulator/tests/effects/limits.\
-           rs::forwarded_request_fails_after_request_timeout"],
+        &[
+            "testing/simulator/tests/effects/limits.rs::forwarded_request_fails_after_request_timeout",
+        ],
         &["request.timeout.ms"],
     ),
     static_settings(
-        &["testing/simulator/tests/effects/replication.\
-             rs::follower_fetches_use_configured_limits"],
+        &["testing/simulator/tests/effects/replication.rs::follower_fetches_use_configured_limits"],
         &[
             "replica.fetch.max.bytes",
             "replica.fetch.min.bytes",
@@ -219,99 +227,115 @@ pub(super) const PROOFS: &[Coverage] = &[
         ],
     ),
     static_settings(
-        &["testing/simulator/tests/effects/replication.\
-           rs::follower_backs_off_between_connections_to_dead_leader"],
+        &[
+            "testing/simulator/tests/effects/replication.rs::follower_backs_off_between_connections_to_dead_leader",
+        ],
         &["replica.fetch.backoff.ms"],
     ),
     static_settings(
-        &["testing/simulator/tests/effects/replication.\
-           rs::follower_fetch_times_out_on_unresponsive_leader"],
+        &[
+            "testing/simulator/tests/effects/replication.rs::follower_fetch_times_out_on_unresponsive_leader",
+        ],
         &["replica.socket.timeout.ms"],
     ),
     static_settings(
-        &["testing/simulator/tests/effects/replication.\
-           rs::lagging_follower_leaves_isr_after_max_lag_time"],
+        &[
+            "testing/simulator/tests/effects/replication.rs::lagging_follower_leaves_isr_after_max_lag_time",
+        ],
         &["replica.lag.time.max.ms"],
     ),
     static_settings(
-        &["testing/simulator/tests/effects/replication.\
-           rs::high_watermark_is_checkpointed_at_configured_interval"],
+        &[
+            "testing/simulator/tests/effects/replication.rs::high_watermark_is_checkpointed_at_configured_interval",
+        ],
         &["replica.high.watermark.checkpoint.interval.ms"],
     ),
     static_settings(
-        &["testing/simulator/tests/effects/replication.\
-           rs::auto_rebalance_restores_preferred_leader_if_enabled"],
+        &[
+            "testing/simulator/tests/effects/replication.rs::auto_rebalance_restores_preferred_leader_if_enabled",
+        ],
         &[
             "auto.leader.rebalance.enable",
             "leader.imbalance.check.interval.seconds",
         ],
     ),
     static_settings(
-        &["testing/simulator/tests/clusters/unclean_election.\
-           rs::enabling_unclean_election_takes_effect_at_next_check"],
+        &[
+            "testing/simulator/tests/clusters/unclean_election.rs::enabling_unclean_election_takes_effect_at_next_check",
+        ],
         &["unclean.leader.election.interval.ms"],
     ),
     static_settings(
-        &["testing/simulator/tests/clusters/follower_reads.\
-           rs::follower_serves_only_committed_records"],
+        &[
+            "testing/simulator/tests/clusters/follower_reads.rs::follower_serves_only_committed_records",
+        ],
         &["replica.selector.class"],
     ),
     static_settings(
-        &["testing/simulator/tests/effects/controllers.\
-           rs::unresponsive_active_controller_is_replaced_after_fetch_timeout"],
+        &[
+            "testing/simulator/tests/effects/controllers.rs::unresponsive_active_controller_is_replaced_after_fetch_timeout",
+        ],
         &["controller.quorum.fetch.timeout.ms"],
     ),
     static_settings(
-        &["testing/simulator/tests/effects/metadata_fetches.\
-           rs::metadata_fetches_use_configured_max_bytes"],
+        &[
+            "testing/simulator/tests/effects/metadata_fetches.rs::metadata_fetches_use_configured_max_bytes",
+        ],
         &["controller.quorum.fetch.max.bytes"],
     ),
     static_settings(
-        &["testing/simulator/tests/effects/metadata_fetches.\
-           rs::snapshot_fetches_use_configured_max_bytes"],
+        &[
+            "testing/simulator/tests/effects/metadata_fetches.rs::snapshot_fetches_use_configured_max_bytes",
+        ],
         &["controller.quorum.fetch.snapshot.max.bytes"],
     ),
     static_settings(
-        &["testing/simulator/tests/effects/controllers.\
-           rs::candidate_without_responses_retries_after_election_timeout"],
+        &[
+            "testing/simulator/tests/effects/controllers.rs::candidate_retries_after_election_timeout_if_no_voter_responds",
+        ],
         &["controller.quorum.election.timeout.ms"],
     ),
     static_settings(
-        &["testing/simulator/tests/effects/controllers.\
-           rs::controller_backs_off_before_reconnecting_to_voter"],
+        &[
+            "testing/simulator/tests/effects/controllers.rs::controller_backs_off_before_reconnecting_to_voter",
+        ],
         &["controller.quorum.retry.backoff.ms"],
     ),
     static_settings(
-        &["testing/simulator/tests/effects/controllers.\
-           rs::metadata_snapshot_is_triggered_by_size_or_time"],
+        &[
+            "testing/simulator/tests/effects/controllers.rs::metadata_snapshot_is_triggered_by_size_or_time",
+        ],
         &[
             "metadata.log.max.record.bytes.between.snapshots",
             "metadata.log.max.snapshot.interval.ms",
         ],
     ),
     static_settings(
-        &["testing/simulator/tests/effects/controllers.\
-             rs::metadata_segment_rolls_by_time_or_size"],
+        &["testing/simulator/tests/effects/controllers.rs::metadata_segment_rolls_by_time_or_size"],
         &["metadata.log.segment.ms", "metadata.log.segment.bytes"],
     ),
     static_settings(
-        &["testing/simulator/tests/effects/controllers.\
-           rs::paused_broker_is_fenced_after_session_and_killed_broker_at_once"],
+        &[
+            "testing/simulator/tests/effects/controllers.rs::paused_broker_is_fenced_only_after_session_timeout",
+        ],
         &["broker.session.timeout.ms", "highwater.fence.on.refused"],
     ),
     static_settings(
-        &["testing/simulator/tests/effects/controllers.\
-           rs::broker_sends_heartbeats_at_configured_interval"],
+        &[
+            "testing/simulator/tests/effects/controllers.rs::broker_sends_heartbeats_at_configured_interval",
+        ],
         &["broker.heartbeat.interval.ms"],
     ),
     static_settings(
-        &["testing/simulator/tests/clusters/bootstrap.\
-           rs::unregistered_broker_exits_after_registration_timeout"],
+        &[
+            "testing/simulator/tests/clusters/bootstrap.rs::unregistered_broker_exits_after_registration_timeout",
+        ],
         &["initial.broker.registration.timeout.ms"],
     ),
     static_settings(
-        &["testing/simulator/tests/clusters/bootstrap.\
-           rs::broker_without_controlled_shutdown_stops_immediately"],
+        &[
+            "testing/simulator/tests/clusters/bootstrap.rs::broker_without_controlled_shutdown_stops_immediately",
+        ],
         &["controlled.shutdown.enable"],
     ),
     static_settings(
@@ -323,8 +347,9 @@ pub(super) const PROOFS: &[Coverage] = &[
         &["process.roles"],
     ),
     static_settings(
-        &["testing/simulator/tests/effects/identity.\
-           rs::metadata_advertises_address_of_request_listener"],
+        &[
+            "testing/simulator/tests/effects/identity.rs::metadata_returns_advertised_address_of_the_listener_used",
+        ],
         &[
             "listeners",
             "advertised.listeners",
@@ -332,8 +357,9 @@ pub(super) const PROOFS: &[Coverage] = &[
         ],
     ),
     static_settings(
-        &["testing/simulator/tests/effects/identity.\
-           rs::replication_uses_configured_inter_broker_listener"],
+        &[
+            "testing/simulator/tests/effects/identity.rs::replication_uses_configured_inter_broker_listener",
+        ],
         &[
             "inter.broker.listener.name",
             "security.inter.broker.protocol",
@@ -348,26 +374,30 @@ pub(super) const PROOFS: &[Coverage] = &[
         ],
     ),
     static_settings(
-        &["testing/simulator/tests/effects/identity.\
-           rs::logs_and_metadata_are_stored_in_configured_directories"],
+        &[
+            "testing/simulator/tests/effects/identity.rs::logs_and_metadata_are_stored_in_configured_directories",
+        ],
         &["log.dir", "log.dirs", "metadata.log.dir"],
     ),
     static_settings(
-        &["testing/simulator/tests/clusters/disk_space.\
-           rs::retention_keeps_running_with_short_check_interval"],
+        &[
+            "testing/simulator/tests/clusters/disk_space.rs::retention_keeps_running_with_short_check_interval",
+        ],
         &[
             "log.retention.check.interval.ms",
             "log.initial.task.delay.ms",
         ],
     ),
     static_settings(
-        &["testing/simulator/tests/clusters/log_directories.\
-           rs::broker_exits_if_directory_failure_cannot_be_reported_in_time"],
+        &[
+            "testing/simulator/tests/clusters/log_directories.rs::broker_exits_if_directory_failure_cannot_be_reported_in_time",
+        ],
         &["log.dir.failure.timeout.ms"],
     ),
     static_settings(
-        &["testing/simulator/tests/clusters/storage_faults.\
-           rs::full_disk_keeps_reserve_for_metadata_and_deletion"],
+        &[
+            "testing/simulator/tests/clusters/storage_faults.rs::metadata_changes_succeed_on_full_disk_by_using_reserved_space",
+        ],
         &["highwater.disk.reserve.bytes"],
     ),
     static_settings(
@@ -382,13 +412,15 @@ pub(super) const PROOFS: &[Coverage] = &[
         &["highwater.stray.retention.ms"],
     ),
     static_settings(
-        &["testing/simulator/tests/effects/zookeeper.\
-           rs::metadata_is_stored_under_configured_chroot"],
+        &[
+            "testing/simulator/tests/effects/zookeeper.rs::metadata_is_stored_under_configured_chroot",
+        ],
         &["zookeeper.connect"],
     ),
     static_settings(
-        &["testing/simulator/tests/effects/zookeeper.\
-           rs::unresponsive_controller_is_replaced_after_session_timeout"],
+        &[
+            "testing/simulator/tests/effects/zookeeper.rs::unresponsive_controller_is_replaced_after_session_timeout",
+        ],
         &["zookeeper.session.timeout.ms"],
     ),
     static_settings(
@@ -413,38 +445,35 @@ pub(super) const PROOFS: &[Coverage] = &[
         ],
     ),
     dynamic_settings(
-        &["testing/simulator/tests/effects/disks.\
-           rs::producer_id_expiration_applies_from_every_level"],
+        &[
+            "testing/simulator/tests/effects/disks.rs::producer_id_expiration_applies_from_every_config_source",
+        ],
         &["producer.id.expiration.ms"],
     ),
     dynamic_settings(
         &[
             LIMITS,
-            "crates/runtime/environment-os/src/driver/tests.\
-             rs::connection_above_total_limit_waits_for_free_slot",
+            "crates/runtime/environment-os/src/driver/tests.rs::connection_above_total_limit_waits_for_free_slot",
         ],
         &["max.connections"],
     ),
     dynamic_settings(
         &[
             LIMITS,
-            "crates/runtime/environment-os/src/driver/tests.\
-             rs::connection_above_per_ip_limit_is_closed",
+            "crates/runtime/environment-os/src/driver/tests.rs::connection_above_per_ip_limit_is_closed",
         ],
         &["max.connections.per.ip"],
     ),
     dynamic_settings(
         &[
             LIMITS,
-            "crates/runtime/environment-os/src/driver/quotas.\
-             rs::per_ip_limit_honors_overrides_and_counts_brokers_separately",
+            "crates/runtime/environment-os/src/driver/quotas.rs::per_ip_limit_rejects_excess_connections",
         ],
         &["max.connections.per.ip.overrides"],
     ),
     static_settings(
         &[
-            "testing/simulator/tests/effects/controllers.\
-             rs::election_backoff_max_is_read_from_config",
+            "testing/simulator/tests/effects/controllers.rs::election_backoff_max_is_read_from_config",
             "crates/controller/quorum-core/tests/quorum.rs::election_backoff_grows_up_to_its_limit",
         ],
         &["controller.quorum.election.backoff.max.ms"],
@@ -455,16 +484,15 @@ pub(super) const PROOFS: &[Coverage] = &[
     ),
     static_settings(
         &[
-            "testing/simulator/tests/effects/zookeeper.\
-             rs::connection_timeout_and_tls_protocols_reach_driver",
-            "crates/runtime/environment-os/src/driver/zookeeper/tests.\
-             rs::first_connection_timeout_fails_session_with_reason",
+            "testing/simulator/tests/effects/zookeeper.rs::zookeeper_client_uses_configured_timeout_and_tls_protocols",
+            "crates/runtime/environment-os/src/driver/zookeeper/tests.rs::session_fails_when_initial_connection_times_out",
         ],
         &["zookeeper.connection.timeout.ms"],
     ),
     static_settings(
-        &["crates/base/settings/src/tests.\
-           rs::zookeeper_store_without_pem_extension_needs_pem_type"],
+        &[
+            "crates/base/settings/src/tests.rs::zookeeper_store_without_pem_extension_needs_pem_type",
+        ],
         &[
             "zookeeper.ssl.truststore.type",
             "zookeeper.ssl.keystore.type",
@@ -489,16 +517,14 @@ pub(super) const PROOFS: &[Coverage] = &[
     static_settings(
         &[
             DRIVER,
-            "crates/runtime/environment-os/src/driver/listen.\
-             rs::accepted_connections_inherit_configured_buffer_sizes",
+            "crates/runtime/environment-os/src/driver/listen.rs::accepted_connections_inherit_configured_buffer_sizes",
         ],
         &["socket.send.buffer.bytes", "socket.receive.buffer.bytes"],
     ),
     static_settings(
         &[
             DRIVER,
-            "crates/runtime/environment-os/src/driver/listen.\
-             rs::backlog_limits_pending_connections",
+            "crates/runtime/environment-os/src/driver/listen.rs::backlog_limits_pending_connections",
         ],
         &["socket.listen.backlog.size"],
     ),
@@ -512,16 +538,14 @@ pub(super) const PROOFS: &[Coverage] = &[
     static_settings(
         &[
             DRIVER,
-            "crates/runtime/environment-os/src/driver/tests.\
-             rs::requests_above_memory_limit_wait_and_then_complete",
+            "crates/runtime/environment-os/src/driver/tests.rs::requests_above_memory_limit_eventually_complete",
         ],
         &["queued.max.request.bytes"],
     ),
     static_settings(
         &[
             DRIVER,
-            "crates/runtime/environment-os/src/driver/pool.\
-             rs::concurrent_jobs_are_limited_to_parallelism",
+            "crates/runtime/environment-os/src/driver/pool.rs::concurrent_jobs_are_limited_to_parallelism",
         ],
         &["highwater.flush.parallelism"],
     ),
