@@ -393,8 +393,7 @@ impl Replicas {
 
     fn end_repair(&self, key: Key, hosted: &HostedPartition) {
         locked(&self.repairs.state).remove(&key);
-        tracing::info!(partition = %hosted.name,
-            "the partition's log no longer has corrupt records");
+        tracing::info!(partition = %hosted.name, "the replica needs no further repair");
         self.unblock_leadership(hosted, LeadershipBlock::Corrupt);
     }
 }
