@@ -35,6 +35,7 @@ pub(crate) fn kafka() -> Result<BrokerKind, Failure> {
         .map_err(|missing| missing.to_string())
 }
 
+// RENAME start start_broker
 pub(crate) fn start(kind: BrokerKind) -> Result<Broker, Failure> {
     Broker::start(kind, &SHORT_DELETE_DELAY)
 }
@@ -50,12 +51,14 @@ pub(crate) enum Server {
 
 /// CPU time of one burst, in seconds per GB (10^9 bytes).
 #[derive(Clone, Copy, Debug)]
+// RENAME Cost CpuCost
 pub(crate) struct Cost {
     pub(crate) produce: f64,
     pub(crate) fetch: f64,
 }
 
 impl Server {
+    // RENAME floor start_floor_server
     pub(crate) fn floor() -> Result<Self, Failure> {
         let directory = target()
             .join("brokers")

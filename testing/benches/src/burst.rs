@@ -18,7 +18,6 @@ use crate::requests::{
 pub(crate) const MAX_IN_FLIGHT: usize = 5;
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// The kind of server that a client talks to.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum ServerKind {
     /// A broker, whose responses are decoded and checked.

@@ -17,10 +17,13 @@ use protocol::messages::offset_fetch::{OffsetFetchRequest, OffsetFetchRequestTop
 use crate::brokers::{highwater, kafka};
 use crate::requests::{batch, create_topic};
 
+// RENAME COMMITS COMMIT_COUNT
 const COMMITS: i64 = 1_000_000;
 /// Number of groups, which commit in round-robin order.
+// RENAME GROUPS GROUP_COUNT
 const GROUPS: i64 = 1000;
 /// Number of connections, each with up to [`MAX_IN_FLIGHT`] commits in flight.
+// RENAME CLIENTS CLIENT_COUNT
 const CLIENTS: i64 = 4;
 const MAX_IN_FLIGHT: i64 = 200;
 const TOPIC: &str = "commits";
@@ -38,6 +41,7 @@ pub(crate) fn run() -> Result<Vec<(String, f64)>, Failure> {
     kinds.into_iter().flatten().map(measure).collect()
 }
 
+// RENAME measure measure_load_time
 fn measure(kind: BrokerKind) -> Result<(String, f64), Failure> {
     let name = kind.name();
     let mut broker = Broker::start(kind, &SINGLE_OFFSETS_PARTITION)?;

@@ -16,6 +16,7 @@ const BURST_BYTES: usize = 256 << 20;
 const BURST_PASSES: usize = 4;
 /// Bytes written and deleted before the first measurement, to fault in the memory behind the page
 /// cache.
+// RENAME WARM_BYTES CACHE_WARM_UP_BYTES
 const WARM_BYTES: usize = 2 << 30;
 /// Bytes written and deleted before each burst. On a virtual machine, the first write to a page
 /// costs several times as much as later writes, which would penalize the server that runs first.
@@ -36,13 +37,12 @@ const KAFKA_WARM_UP_MAX: Duration = Duration::from_secs(150);
 pub(crate) struct Comparison {
     pub(crate) floor: Vec<Cost>,
     /// A second run of the floor server in each round, which shows the measurement noise.
+    // RENAME floor_again floor_repeat
     pub(crate) floor_again: Vec<Cost>,
     pub(crate) highwater: Vec<Cost>,
     /// Empty if Kafka is not available.
     pub(crate) kafka: Vec<Cost>,
-    /// Number of bursts that Kafka needed to warm up.
     pub(crate) kafka_warm_up_bursts: usize,
-    /// The reason that Kafka is not available.
     pub(crate) kafka_error: Option<Failure>,
 }
 
@@ -102,7 +102,6 @@ fn warm_kafka(kafka: &Server, batch: &Bytes) -> Result<usize, Failure> {
     Ok(warm_up.bursts())
 }
 
-/// Tracks the cost of warm-up bursts to decide when Kafka is warm.
 pub(crate) struct WarmUp {
     started_at: Instant,
     costs: Vec<f64>,

@@ -15,7 +15,7 @@ use crate::requests::{BATCH_BYTES, PRODUCE_VERSION, batch, create_topic, encode_
 const PARTITIONS: i32 = 100;
 /// Total bytes produced across all partitions.
 const TOTAL_BYTES: usize = 200_000_000;
-/// Number of concurrent producer connections.
+// RENAME CLIENTS PRODUCER_COUNT
 const CLIENTS: usize = 4;
 /// Time without traffic after which a broker counts as idle.
 const IDLE_DELAY: Duration = Duration::from_secs(3);
@@ -25,8 +25,9 @@ const SAMPLE_INTERVAL: Duration = Duration::from_millis(10);
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct MemoryUsage {
     /// Measured after the broker has become idle.
+    // RENAME idle idle_mb
     pub(crate) idle: f64,
-    /// Peak during the run.
+    // RENAME peak peak_mb
     pub(crate) peak: f64,
 }
 

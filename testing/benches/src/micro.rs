@@ -26,7 +26,7 @@ use crate::statistics::median;
 
 /// Number of samples per benchmark. The median is reported.
 const SAMPLES: usize = 15;
-/// Bytes appended per sample.
+// RENAME APPENDED_BYTES BYTES_PER_SAMPLE
 const APPENDED_BYTES: usize = 64 << 20;
 
 #[derive(Debug)]

@@ -31,7 +31,6 @@ pub(crate) fn resident_megabytes(process: u32) -> Result<f64, Failure> {
         .ok_or_else(|| format!("/proc/{process}/status has no VmRSS"))
 }
 
-/// Returns a one-line description of the machine.
 pub(crate) fn describe_machine() -> String {
     let processor = read("/proc/cpuinfo").unwrap_or_default();
     let model = processor
@@ -65,6 +64,7 @@ pub(crate) fn load_averages() -> String {
         .join(" ")
 }
 
+// RENAME read read_proc_file
 fn read(path: &str) -> Result<String, Failure> {
     std::fs::read_to_string(path).map_err(|error| format!("{path}: {error}"))
 }

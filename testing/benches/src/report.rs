@@ -22,7 +22,9 @@ struct Goal {
     name: &'static str,
     /// `None` if the measurement was not possible.
     measured: Option<f64>,
+    // RENAME formatted measured_text
     formatted: String,
+    // RENAME at_most upper_limit
     at_most: f64,
     unit: &'static str,
     /// Explanation to print if the goal is missed.

@@ -7,6 +7,7 @@ use conformance::{Failure, target, write_report};
 const TITLE: &str = "# Figures\n\n";
 /// Heading of the second section.
 const CLUSTER_HEADING: &str = "## Three brokers\n\n";
+// RENAME REPORT REPORT_FILE
 const REPORT: &str = "benchmarks.md";
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -15,7 +16,6 @@ pub(crate) enum Section {
     Cluster,
 }
 
-/// Replaces one section of the report.
 pub(crate) fn write(section: Section, text: &str) -> Result<(), Failure> {
     let before = fs::read_to_string(target().join("reports").join(REPORT)).unwrap_or_default();
     write_report(REPORT, &replace_section(&before, section, text))

@@ -71,6 +71,7 @@ pub(crate) fn batch() -> Bytes {
     build(1000 + BATCH_BYTES - short.len())
 }
 
+// RENAME produce produce_request
 pub(crate) fn produce(topic: &str, partition: i32, acks: i16, batch: &Bytes) -> ProduceRequest {
     ProduceRequest {
         transactional_id: None,
@@ -88,6 +89,7 @@ pub(crate) fn produce(topic: &str, partition: i32, acks: i16, batch: &Bytes) -> 
 }
 
 /// Returns a sessionless Fetch request for partition 0.
+// RENAME fetch fetch_request
 pub(crate) fn fetch(topic: &str, offset: i64) -> FetchRequest {
     let bytes = i32::try_from(FETCH_BYTES).unwrap_or(i32::MAX);
     FetchRequest {
@@ -115,6 +117,7 @@ pub(crate) fn fetch(topic: &str, offset: i64) -> FetchRequest {
 }
 
 /// Returns a Metadata request that creates the topic if it does not exist.
+// RENAME metadata metadata_request
 pub(crate) fn metadata(topic: &str) -> MetadataRequest {
     MetadataRequest {
         topics: Some(vec![MetadataRequestTopic {

@@ -14,6 +14,7 @@ use crate::brokers::{highwater, kafka};
 use crate::requests::{METADATA_VERSION, batch, metadata, produce_with_retries};
 
 /// Number of measured starts of Highwater. Kafka is started only a few times, for reference.
+// RENAME STARTS HIGHWATER_STARTS
 const STARTS: usize = 20;
 const KAFKA_STARTS: usize = 3;
 const START_TIMEOUT: Duration = Duration::from_secs(60);

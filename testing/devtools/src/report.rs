@@ -2,7 +2,6 @@
 
 use std::fmt;
 
-/// The result of one check.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum CheckStatus {
     Passed,
@@ -22,7 +21,6 @@ impl fmt::Display for CheckStatus {
     }
 }
 
-/// A check's name and result.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Outcome {
     /// The client and the behaviour under test.

@@ -9,7 +9,7 @@ use crate::report::{CheckStatus, Outcome, Tally};
 #[derive(Default)]
 pub struct Steps {
     outcomes: Vec<Outcome>,
-    /// Totals reported by child programs.
+    // RENAME external child_totals
     external: Tally,
 }
 

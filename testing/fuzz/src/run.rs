@@ -19,6 +19,7 @@ const WATCHDOG_INTERVAL: Duration = Duration::from_secs(1);
 const PRINTED_BYTES_MAX: usize = 400;
 
 /// Inputs that once failed, one `TARGET NUMBER REASON` per line.
+// RENAME REGRESSIONS REGRESSION_INPUTS
 const REGRESSIONS: &str = include_str!("../kept/inputs.txt");
 
 /// The length of a run.
@@ -34,10 +35,11 @@ pub(crate) struct RunStats {
     pub(crate) inputs: u64,
     /// Number of inputs that the parser accepted.
     pub(crate) accepted: u64,
-    /// The number of the next input.
+    // RENAME next next_input
     pub(crate) next: u64,
     /// Maximum number of bytes allocated for one input.
     allocated_max: usize,
+    // RENAME longest slowest_input_time
     longest: Duration,
     elapsed: Duration,
 }

@@ -8,6 +8,7 @@ use conformance::{Failure, target};
 
 use crate::brokers::highwater;
 
+// RENAME STARTS START_COUNT
 const STARTS: usize = 10;
 const TIMEOUT: Duration = Duration::from_secs(30);
 const READY_MESSAGE: &str = "is ready";

@@ -22,6 +22,7 @@ const MEASUREMENT_TIME: Duration = Duration::from_secs(30);
 pub(super) struct IdleUsage {
     /// CPU usage as a percentage of one core.
     pub(super) cpu_percent: f64,
+    // RENAME megabytes resident_mb
     pub(super) megabytes: f64,
 }
 

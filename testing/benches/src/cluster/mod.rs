@@ -29,16 +29,16 @@ const WARM_UP_ROUNDS: usize = 2;
 struct Costs {
     floor: Vec<f64>,
     /// A second run of the floor servers in each round, which shows the measurement noise.
+    // RENAME floor_again floor_repeat
     floor_again: Vec<f64>,
     highwater: Vec<f64>,
     /// Empty if Kafka is not available.
     kafka: Vec<f64>,
-    /// Number of bursts that Kafka needed to warm up.
     kafka_warm_up_bursts: usize,
-    /// The reason that Kafka is not available.
     kafka_error: Option<Failure>,
 }
 
+// RENAME measure measure_costs
 fn measure() -> Result<Costs, Failure> {
     let batch = batch();
     let mut costs = Costs::default();

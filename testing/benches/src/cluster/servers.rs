@@ -62,6 +62,7 @@ impl Servers {
         Ok(Self::Brokers(Box::new(cluster)))
     }
 
+    // RENAME processes process_ids
     fn processes(&self) -> Vec<u32> {
         match self {
             Self::Floor { running, .. } => running.iter().map(BackgroundProcess::id).collect(),
@@ -69,7 +70,6 @@ impl Servers {
         }
     }
 
-    /// Returns the total CPU seconds of all processes so far.
     fn total_cpu_seconds(&self) -> Result<f64, Failure> {
         self.processes().into_iter().map(cpu_seconds).sum()
     }

@@ -71,10 +71,8 @@ impl Options {
     }
 }
 
-/// Parameters of the workload.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Load {
-    /// Total number of updates.
     pub(crate) updates: u64,
     /// Number of distinct keys.
     pub(crate) keys: u64,
@@ -84,7 +82,6 @@ pub(crate) struct Load {
     pub(crate) value_bytes: u64,
 }
 
-/// The results for one broker.
 #[derive(Debug)]
 struct Measurement {
     name: String,
@@ -100,6 +97,7 @@ struct Measurement {
 
 impl Measurement {
     /// Returns the cleaner's CPU seconds per GB read.
+    // RENAME cost cpu_seconds_per_gb
     fn cost(&self) -> f64 {
         self.cleaner.cpu_seconds / (self.cleaner.bytes_read as f64 / 1e9).max(1e-9)
     }
@@ -176,6 +174,7 @@ fn evaluate_goals(measurements: &[Measurement]) -> Vec<Goal> {
     goals
 }
 
+// RENAME measure measure_broker
 fn measure(kind: BrokerKind, load: &Load) -> Result<Measurement, Failure> {
     let name = kind.name();
     println!("{name}: {} updates", load.updates);

@@ -80,6 +80,7 @@ impl Monitor {
     }
 }
 
+// RENAME entries list_directory
 fn entries(directory: &Path) -> impl Iterator<Item = PathBuf> {
     let listed = std::fs::read_dir(directory).into_iter().flatten().flatten();
     listed.map(|entry| entry.path())

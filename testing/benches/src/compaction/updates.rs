@@ -20,6 +20,7 @@ pub(super) struct Updates {
     keys: u64,
     /// Sequence number of the latest update of each key, or 0 if there is none.
     latest_updates: Vec<u64>,
+    // RENAME next next_sequence
     next: u64,
     value: Vec<u8>,
 }

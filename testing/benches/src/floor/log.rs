@@ -11,7 +11,9 @@ const RESERVE_BYTES: u64 = 64 << 20;
 pub(super) struct Log {
     directory: PathBuf,
     pub(super) file: File,
+    // RENAME end end_position
     pub(super) end: u64,
+    // RENAME reserved reserved_bytes
     reserved: u64,
 }
 

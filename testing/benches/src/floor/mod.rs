@@ -23,11 +23,14 @@ use rustix::net::{SendFlags, sockopt};
 use crate::requests::FETCH_BYTES;
 use log::Log;
 
+// RENAME PRODUCE PRODUCE_API_KEY
 const PRODUCE: [u8; 2] = [0, 0];
+// RENAME FETCH FETCH_API_KEY
 const FETCH: [u8; 2] = [0, 1];
 const CREATE_TOPICS: [u8; 2] = [0, 19];
 /// Private API key for follower fetches. The request carries a log generation and the follower's
 /// end position.
+// RENAME REPLICATE REPLICATE_API_KEY
 const REPLICATE: [u8; 2] = [0, 99];
 const REPLICATE_BYTES: usize = 100;
 /// Size of a broker's Produce response.
@@ -38,6 +41,7 @@ const FETCH_HEADER_BYTES: usize = 90;
 const RECEIVE_BYTES: usize = 256 << 10;
 /// The default of `socket.send.buffer.bytes`.
 const SEND_BUFFER_BYTES: usize = 102_400;
+// RENAME LISTENER LISTENER_TOKEN
 const LISTENER: u64 = 0;
 
 /// Serves requests until the process is killed.

@@ -44,7 +44,7 @@ pub(super) struct Sample {
     pub(super) cpu_seconds: f64,
     /// Resident memory of all brokers.
     pub(super) megabytes: f64,
-    /// p50, p99 and p99.9.
+    /// Latency percentiles: p50, p99 and p99.9.
     pub(super) latencies_ms: [f64; 3],
 }
 
@@ -97,6 +97,7 @@ pub(super) struct Harness {
     librdkafka: InteractiveProcess,
     cluster: Cluster,
     java: Java,
+    // RENAME topics topic_count
     topics: usize,
 }
 
@@ -194,6 +195,7 @@ impl Harness {
         run_load(&self.cluster, client, &line)
     }
 
+    // RENAME perf_test run_perf_test
     fn perf_test(&self, row: &Row, topic: &str) -> Result<Sample, Failure> {
         let tool = self
             .java

@@ -12,7 +12,6 @@ use crate::statistics::median;
 use harness::{Harness, Sample};
 use rows::{BASE, Load, ROWS, Row};
 
-/// Number of runs in a comparison.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 struct RunCounts {
     /// Unmeasured runs of the base load, during which the JVM compiles Kafka's code.
@@ -23,11 +22,13 @@ struct RunCounts {
     pairs: usize,
 }
 
+// RENAME FULL FULL_RUN
 const FULL: RunCounts = RunCounts {
     warm_ups: 22,
     pairs_with_goal: 3,
     pairs: 2,
 };
+// RENAME QUICK QUICK_RUN
 const QUICK: RunCounts = RunCounts {
     warm_ups: 6,
     pairs_with_goal: 1,

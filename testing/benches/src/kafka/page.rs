@@ -12,6 +12,7 @@ use super::rows::{Load, Metric};
 use crate::procfs::describe_machine;
 use crate::statistics::{format_summary, median, ratios};
 
+// RENAME PAGE PAGE_PATH
 const PAGE: &str = "docs/performance.md";
 const SECTION_START: &str = "### Figures\n";
 const SECTION_END: &str = "### CPU profile\n";
@@ -108,6 +109,7 @@ pub(super) fn goals(results: &[RowSamples]) -> Vec<Goal> {
 }
 
 /// Formats all figures as Markdown. `floor` is the cost of the baseline in CPU seconds per GB.
+// RENAME tables format_tables
 pub(super) fn tables(results: &[RowSamples], floor: &[f64]) -> String {
     let mut text = format!(
         "Measured against Kafka {KAFKA_VERSION} on {}.\nIn the same run, three baselines took {} \
@@ -139,7 +141,7 @@ pub(super) fn tables(results: &[RowSamples], floor: &[f64]) -> String {
     text
 }
 
-/// Replaces the tables in the manual.
+// RENAME write write_tables
 pub(super) fn write(tables: &str) -> Result<(), Failure> {
     let (path, failed) = (root().join(PAGE), |error| format!("{PAGE}: {error}"));
     let page = std::fs::read_to_string(&path).map_err(failed)?;

@@ -1,7 +1,6 @@
 //! The workloads of the comparison, one per row of the result table: a base workload and variations
 //! of it.
 
-/// The client workload.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Load {
     /// The given number of unthrottled Java producers, each connected to every broker.
@@ -16,7 +15,7 @@ pub(super) enum Load {
     Paced,
     /// A transactional producer with the given number of records per transaction.
     Transact(u32),
-    /// This many idle connections.
+    /// The given number of idle connections.
     Idle(usize),
 }
 
@@ -70,6 +69,7 @@ impl Row {
 /// short to measure.
 const CONSUMED_RECORDS: u32 = 1_000_000;
 
+// RENAME BASE BASE_ROW
 pub(super) const BASE: Row = Row {
     goals: &[(Metric::Cpu, 0.14)],
     ..Row::new("base", "base")

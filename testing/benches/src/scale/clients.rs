@@ -16,6 +16,7 @@ use crate::requests::{open_connections, produce_with_retries, single_record};
 const CLIENTS: usize = 10_000;
 const TOPIC: &str = "clients";
 /// The last JoinGroup version that does not require a second request with a member ID.
+// RENAME VERSION JOIN_GROUP_VERSION
 const VERSION: i16 = 3;
 
 pub(super) fn run() -> Result<(), Failure> {
@@ -56,6 +57,7 @@ pub(super) fn run() -> Result<(), Failure> {
 }
 
 /// Joins a new group and returns the member's Heartbeat request.
+// RENAME join join_group
 fn join(connection: &mut Connection, number: usize) -> Result<HeartbeatRequest, Failure> {
     let group_id = Text::from(format!("group-{number}"));
     let join = JoinGroupRequest {

@@ -15,7 +15,8 @@ use crate::requests::{FETCH_VERSION, fetch, produce_with_retries, single_record}
 
 const TOPIC: &str = "large";
 const SEGMENTS: u32 = 1000;
-/// Number of batches per segment. Each has one record of [`VALUE_BYTES`].
+/// Each batch has one record of [`VALUE_BYTES`].
+// RENAME BATCHES BATCHES_PER_SEGMENT
 const BATCHES: u32 = 80;
 const VALUE_BYTES: usize = 12_500_000;
 const END_OFFSET: u32 = SEGMENTS * BATCHES;
@@ -90,6 +91,7 @@ fn write_sparse_segments(log: &Path) -> std::io::Result<()> {
     Ok(rustix::fs::syncfs(File::open(log)?)?)
 }
 
+// RENAME read read_at_offset
 fn read(bootstrap: &str, offset: i64) -> Result<(), Failure> {
     until(
         STEP_TIMEOUT,

@@ -95,6 +95,7 @@ impl Topics {
     }
 
     /// Returns the partitions that acknowledged the batch.
+    // RENAME write write_batch
     fn write(
         &self,
         leader: &mut Connection,
@@ -116,6 +117,7 @@ impl Topics {
     }
 
     /// Returns the partitions that have the record.
+    // RENAME read read_batch
     fn read(
         &self,
         leader: &mut Connection,
@@ -153,6 +155,7 @@ impl Topics {
     }
 }
 
+// RENAME on_one_broker run_on_one_broker
 pub(super) fn on_one_broker(partitions: i32) -> Result<(), Failure> {
     println!("one broker, {partitions} partitions; a start ends when all of them were read");
     let mut cluster = Cluster::start(&highwater(), &Layout::combined(1))?;
@@ -166,6 +169,7 @@ pub(super) fn on_one_broker(partitions: i32) -> Result<(), Failure> {
     run_step("clean stop after writing", || cluster.node(0)?.stop())
 }
 
+// RENAME on_three_brokers run_on_three_brokers
 pub(super) fn on_three_brokers(partitions: i32) -> Result<(), Failure> {
     println!("three brokers, {partitions} partitions of three replicas");
     let mut cluster = Cluster::start(&highwater(), &Layout::combined(3))?;

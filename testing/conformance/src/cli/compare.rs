@@ -15,13 +15,11 @@ const KAFKA_ONLY_MARKER: &str = "Highwater opens";
 /// that product.
 pub(super) struct Suite {
     pub(super) name: String,
-    /// Number of brokers.
     pub(super) nodes: usize,
     pub(super) kafka: Option<SuiteResults>,
     pub(super) ours: Option<SuiteResults>,
 }
 
-/// The results of a suite against one product.
 pub(super) struct SuiteResults {
     /// The checks that are reported by name.
     pub(super) outcomes: Vec<Outcome>,
@@ -30,6 +28,7 @@ pub(super) struct SuiteResults {
 }
 
 impl SuiteResults {
+    // RENAME of from_outcomes
     pub(super) fn of(outcomes: Vec<Outcome>) -> Self {
         let tally = Tally::of(&outcomes);
         Self { outcomes, tally }
@@ -122,6 +121,7 @@ fn find_status<'a>(outcomes: &'a [Outcome], name: &str) -> Option<&'a CheckStatu
 }
 
 /// Returns the totals over all suites for the product that `side` selects.
+// RENAME tally total_tally
 pub(super) fn tally(suites: &[Suite], side: fn(&Suite) -> Option<&SuiteResults>) -> Tally {
     suites
         .iter()

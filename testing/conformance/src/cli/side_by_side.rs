@@ -14,6 +14,7 @@ use crate::suites::{checks, third_party};
 use crate::{Failure, write_report};
 
 /// Prefix of the names of third-party suites. On its own it selects all of them.
+// RENAME THIRD_PARTY THIRD_PARTY_PREFIX
 const THIRD_PARTY: &str = "third-party";
 
 #[derive(Debug, clap::Args)]
@@ -48,6 +49,7 @@ fn suite_parser() -> PossibleValuesParser {
 }
 
 impl Options {
+    // RENAME selects is_suite_selected
     fn selects(&self, name: &str) -> bool {
         // These suites open the log directory of a single broker.
         if self.nodes > 1 && matches!(name, "compaction" | "disk") {

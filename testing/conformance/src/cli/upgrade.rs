@@ -9,9 +9,9 @@ use crate::steps::Steps;
 use crate::suites::released::RELEASES;
 use crate::suites::upgrade;
 
+// RENAME NewLayout LayoutFactory
 type NewLayout = fn() -> Layout;
 
-/// The cluster layouts to upgrade.
 const LAYOUTS: [(&str, NewLayout); 3] = [
     ("combined", || Layout::combined(3)),
     ("separate", || Layout::separate(3, 3)),
@@ -19,6 +19,7 @@ const LAYOUTS: [(&str, NewLayout); 3] = [
 ];
 
 /// Name of the transactions check, which runs with a single layout.
+// RENAME TRANSACTIONS TRANSACTIONS_CHECK
 const TRANSACTIONS: &str = "transactions";
 
 #[derive(Debug, clap::Args)]

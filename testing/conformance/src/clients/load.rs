@@ -16,6 +16,7 @@ pub(crate) const TOPIC: &str = "chaos";
 /// Number of partitions in [`Workload::mixed`].
 pub(crate) const PARTITIONS: usize = 3;
 /// Name of the history file that [`Load::read_to_end`] writes.
+// RENAME FINAL_READ FINAL_READ_HISTORY
 const FINAL_READ: &str = "last";
 
 /// A client that produces to all partitions and reads them back.

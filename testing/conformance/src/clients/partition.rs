@@ -15,7 +15,7 @@ const PRODUCE_VERSION: i16 = 9;
 const FETCH_VERSION: i16 = 12;
 /// Maximum size of a fetch response.
 const FETCH_BYTES: i32 = 4 << 20;
-/// Maximum decompressed size of a batch.
+// RENAME INFLATED_BYTES_MAX MAX_DECOMPRESSED_BYTES
 const INFLATED_BYTES_MAX: u64 = 1 << 30;
 
 /// Produces a batch with `acks=all` and returns the error code.

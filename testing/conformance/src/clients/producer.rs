@@ -1,5 +1,6 @@
-//! Runs the client programs named `ride`. Each produces sequence numbers to partition 0 at a fixed
-//! interval, and prints every acknowledgement, error and consumed record.
+//! Runs the paced producer programs, which are named `ride` in each client language. Each produces
+//! sequence numbers to partition 0 at a fixed interval, and prints every acknowledgement, error and
+//! consumed record.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -109,7 +110,7 @@ impl ProducerLog {
     }
 }
 
-/// A running `ride` program.
+/// A running producer program that sends records at a fixed interval.
 #[derive(Debug)]
 pub(crate) struct PacedProducer(Worker);
 
@@ -118,7 +119,6 @@ impl PacedProducer {
         Worker::start(run, log).map(Self)
     }
 
-    /// Returns the output so far.
     pub(crate) fn log(&self) -> ProducerLog {
         ProducerLog::parse(&self.0.output())
     }

@@ -1,4 +1,5 @@
-//! A producer that repeatedly writes the lines of the data set to partition 0 of a topic.
+//! A producer that repeatedly writes the lines of a text corpus (the Unicode Character Database) to
+//! partition 0 of a topic.
 
 use std::fmt;
 use std::ops::Range;

@@ -25,7 +25,6 @@ const TIMEOUT: Duration = Duration::from_secs(60);
 /// The `FindCoordinator` key type for transactional IDs.
 const TRANSACTION_KEY_TYPE: i8 = 1;
 
-/// How to end a transaction.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum TransactionResult {
     Commit,
@@ -178,7 +177,6 @@ impl Transactor {
         })
     }
 
-    /// Commits or aborts the transaction.
     pub fn end(&self, result: TransactionResult) -> Result<(), Failure> {
         let request = EndTxnRequest {
             transactional_id: Text::from(&*self.id),

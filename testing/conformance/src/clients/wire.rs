@@ -30,7 +30,6 @@ pub struct Connection {
 }
 
 impl Connection {
-    /// Connects with the default timeout.
     pub fn open(bootstrap: &str) -> Result<Self, Failure> {
         Self::open_with_timeout(bootstrap, RESPONSE_TIMEOUT)
     }
@@ -95,7 +94,6 @@ impl Connection {
         Ok(response)
     }
 
-    /// Sends a request and returns its response.
     pub fn call<R: Request>(&mut self, version: i16, request: &R) -> Result<R::Response, Failure> {
         self.send(version, request)?;
         self.receive::<R>(version)
@@ -120,11 +118,13 @@ fn connect(bootstrap: &str, timeout: Duration) -> Result<(TcpStream, SocketAddr)
 #[derive(Debug, Default)]
 pub struct Transcript {
     lines: Vec<String>,
+    // RENAME names seen_uuids
     names: Vec<String>,
 }
 
 impl Transcript {
     /// Appends `response` under `label`.
+    // RENAME note record_response
     pub fn note(&mut self, label: &str, response: &impl fmt::Debug) {
         let line = format!("{response:?}")
             .replace("throttle_time_ms: 0, ", "")

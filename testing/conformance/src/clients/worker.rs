@@ -12,6 +12,7 @@ use crate::harness::process::{BackgroundProcess, Run};
 pub(crate) struct Worker {
     process: BackgroundProcess,
     input: Option<ChildStdin>,
+    // RENAME log log_path
     log: PathBuf,
 }
 

@@ -16,7 +16,6 @@ const STOP_TIMEOUT: Duration = Duration::from_secs(60);
 /// Timeout for each step of [`Broker::take_leadership`].
 const LEADERSHIP_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// The broker implementation under test.
 #[derive(Clone, Debug)]
 pub enum BrokerKind {
     /// Highwater, with the path of its binary.
@@ -70,6 +69,7 @@ fn build_or_override(build: fn(&str) -> Result<PathBuf, Failure>) -> Result<Brok
 pub struct Broker {
     kind: BrokerKind,
     dir: PathBuf,
+    // RENAME keep keep_dir
     keep: bool,
     /// Size of the dedicated file system that holds the log directory, if any.
     disk_bytes: Option<u64>,
@@ -98,6 +98,7 @@ impl Broker {
 
     /// Like [`Broker::start`], but formats Kafka's storage with the given feature levels, such as
     /// `group.version=0`.
+    // RENAME start_with start_with_features
     pub fn start_with(
         kind: BrokerKind,
         settings: &[&str],
@@ -238,11 +239,13 @@ impl Broker {
         Ok(())
     }
 
+    // RENAME properties properties_path
     fn properties(&self) -> PathBuf {
         self.dir.join("server.properties")
     }
 
     #[must_use]
+    // RENAME data data_dir
     pub fn data(&self) -> PathBuf {
         self.dir.join("data")
     }
@@ -413,8 +416,8 @@ impl Drop for Broker {
     }
 }
 
-/// Command prefix that runs [`MOUNT`] in unprivileged user and mount namespaces. The script's
-/// arguments are the size, the directory and the program to run.
+/// Command prefix that runs [`MOUNT_SCRIPT`] in unprivileged user and mount namespaces. The
+/// script's arguments are the size, the directory and the program to run.
 const UNSHARE_COMMAND: [&str; 6] = [
     "unshare",
     "--user",
@@ -423,6 +426,7 @@ const UNSHARE_COMMAND: [&str; 6] = [
     "sh",
     "-c",
 ];
+// RENAME MOUNT MOUNT_SCRIPT
 const MOUNT: &str = "mount -t tmpfs -o size=$0 tmpfs \"$1\" && shift && exec \"$@\"";
 
 fn on_small_disk(run: Run, bytes: u64, data: &Path) -> Run {

@@ -5,7 +5,6 @@ use std::fmt;
 const LINE_PREFIX: &str = "GOAL ";
 const FIELD_SEPARATOR: &str = " | ";
 
-/// Whether a measurement reached its target.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Verdict {
     Met,
@@ -16,8 +15,8 @@ pub enum Verdict {
 }
 
 impl Verdict {
-    /// Returns `Met` if `is_met` is true, and `Missed` otherwise.
     #[must_use]
+    // RENAME of from_bool
     pub fn of(is_met: bool) -> Self {
         if is_met { Self::Met } else { Self::Missed }
     }
@@ -38,9 +37,7 @@ impl fmt::Display for Verdict {
 pub struct Goal {
     /// Name of the metric or check.
     pub figure: String,
-    /// The target value.
     pub goal: String,
-    /// The measured value.
     pub measured: String,
     pub verdict: Verdict,
     /// Explanation of a miss, or empty if there is none.
@@ -48,7 +45,6 @@ pub struct Goal {
 }
 
 impl Goal {
-    /// Creates a goal without a reason.
     #[must_use]
     pub fn new(
         figure: impl Into<String>,
@@ -65,7 +61,6 @@ impl Goal {
         }
     }
 
-    /// Sets the reason why the goal was missed.
     #[must_use]
     pub fn with_reason(mut self, reason: impl Into<String>) -> Self {
         self.reason = reason.into();

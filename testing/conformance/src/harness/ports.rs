@@ -18,6 +18,7 @@ const PID_STRIDE: u32 = 61;
 
 /// Returns a loopback address with a free port. Successive calls cycle through the range.
 pub(crate) fn free_address() -> Result<SocketAddr, Failure> {
+    // RENAME GIVEN PORTS_TRIED
     static GIVEN: AtomicU32 = AtomicU32::new(0);
     let ports = match std::env::var(PORTS_VARIABLE) {
         Ok(text) => parse_range(&text)?,

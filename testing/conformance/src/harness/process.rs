@@ -27,7 +27,6 @@ pub struct Output {
 }
 
 impl Output {
-    /// Returns stdout as text.
     #[must_use]
     pub fn text(&self) -> String {
         String::from_utf8_lossy(&self.stdout).into_owned()
@@ -45,6 +44,7 @@ impl Output {
     }
 
     /// Returns `self` if the exit code is zero, and [`Output::failure_message`] otherwise.
+    // RENAME success require_success
     pub fn success(self) -> Result<Self, Failure> {
         if self.is_success() {
             Ok(self)
@@ -94,14 +94,12 @@ impl Run {
         self
     }
 
-    /// Sets the working directory.
     #[must_use]
     pub fn current_dir(mut self, dir: &Path) -> Self {
         self.command.current_dir(dir);
         self
     }
 
-    /// Sets the bytes to write to standard input.
     #[must_use]
     pub fn stdin(mut self, bytes: impl Into<Vec<u8>>) -> Self {
         self.stdin = bytes.into();
@@ -170,6 +168,7 @@ impl Run {
 
     /// Runs the command and calls `each` for every line of stdout. Fails unless the command exits
     /// successfully in time.
+    // RENAME lines for_each_line
     pub fn lines(mut self, mut each: impl FnMut(&[u8])) -> Result<(), Failure> {
         let name = self.command.get_program().to_string_lossy().into_owned();
         self.command
@@ -297,6 +296,7 @@ fn read_in_background(mut pipe: impl Read + Send + 'static) -> thread::JoinHandl
 }
 
 /// Waits for the child to exit. On timeout, kills it and returns `None`.
+// RENAME wait wait_or_kill
 fn wait(child: &mut Child, timeout: Duration) -> Option<ExitStatus> {
     let deadline = Instant::now() + timeout;
     loop {
@@ -356,7 +356,6 @@ impl BackgroundProcess {
         wait(&mut self.child, timeout).and_then(|status| status.code())
     }
 
-    /// Returns the output so far.
     #[must_use]
     pub fn log_text(&self) -> String {
         let bytes = std::fs::read(&self.log).unwrap_or_default();

@@ -71,6 +71,7 @@ pub fn check(kind: &BrokerKind) -> Vec<Outcome> {
     outcomes
 }
 
+// RENAME measure measure_costs
 fn measure(kind: &BrokerKind, strace: &Strace, library: &Path) -> Result<[Counts; 2], Failure> {
     let mut cluster = Cluster::prepare(kind, &Layout::separate(3, 1))?;
     let leader = CostMeter::attach(cluster.node(0)?, strace, library)?;
@@ -112,8 +113,10 @@ fn measure(kind: &BrokerKind, strace: &Strace, library: &Path) -> Result<[Counts
 
 /// The files and the metrics endpoint from which one broker's counts are read.
 struct CostMeter {
+    // RENAME calls trace_file
     calls: PathBuf,
     memory: PathBuf,
+    // RENAME metrics metrics_address
     metrics: SocketAddr,
 }
 

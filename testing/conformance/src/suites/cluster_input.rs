@@ -132,7 +132,6 @@ fn expect_rejected(result: Result<i16, Failure>) -> Result<(), Failure> {
     }
 }
 
-/// Checks that the broker returned exactly the `expected` error.
 fn expect_error(actual: Result<i16, Failure>, expected: ErrorCode) -> Result<(), Failure> {
     let actual = actual?;
     if actual == expected.code() {
@@ -269,6 +268,7 @@ fn stale_heartbeat(fixture: &mut Fixture) -> Result<(), Failure> {
     )
 }
 
+// RENAME register expect_registration_error
 fn register(fixture: &mut Fixture, cluster: &str, expected: ErrorCode) -> Result<(), Failure> {
     let request = BrokerRegistrationRequest {
         broker_id: 1,

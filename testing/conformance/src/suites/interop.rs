@@ -18,7 +18,7 @@ const TIMEOUT: Duration = Duration::from_secs(60);
 struct Fixture<'a> {
     clients: &'a Clients,
     cluster: Cluster,
-    /// Number of records acknowledged so far.
+    // RENAME written acked_count
     written: usize,
 }
 
@@ -147,6 +147,7 @@ fn run_steps(prefix: &str, steps: &[Step], mut fixture: Fixture<'_>) -> Vec<Outc
 }
 
 impl Fixture<'_> {
+    // RENAME write produce_records
     fn write(&mut self, count: usize) -> Result<(), Failure> {
         let kcat = self.clients.kcat.as_ref().map_err(ToString::to_string)?;
         let lines: String = (self.written..self.written + count)
@@ -163,6 +164,7 @@ impl Fixture<'_> {
     }
 
     /// Waits until a consumer reads all written records in order.
+    // RENAME read verify_records
     fn read(&self) -> Result<(), Failure> {
         let kcat = self.clients.kcat.as_ref().map_err(ToString::to_string)?;
         until(TIMEOUT, "a consumer reads all records", || {
@@ -184,6 +186,7 @@ impl Fixture<'_> {
         })
     }
 
+    // RENAME until_isr wait_for_isr
     fn until_isr(&self, expected: &[i32]) -> Result<(), Failure> {
         let description = format!("the ISR is {expected:?}");
         let admin = self.cluster.admin();
@@ -192,6 +195,7 @@ impl Fixture<'_> {
             .map(drop)
     }
 
+    // RENAME until_leader wait_for_leader
     fn until_leader(&self, expected: i32) -> Result<(), Failure> {
         let description = format!("{expected} leads");
         let admin = self.cluster.admin();

@@ -8,6 +8,7 @@ use crate::harness::brokers::{Broker, BrokerKind};
 use crate::harness::process::Output;
 use crate::tools::Java;
 
+// RENAME MODULE LOGIN_MODULE
 const MODULE: &str = "org.apache.kafka.common.security.plain.PlainLoginModule required";
 /// `admin` is a super user, and `alice` is the principal whose permissions are tested.
 const USERS: [&str; 3] = ["admin", "alice", "bob"];

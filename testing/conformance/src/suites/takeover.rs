@@ -16,6 +16,7 @@ const TIMEOUT: Duration = Duration::from_secs(60);
 const TOPICS: [&str; 2] = ["idempotent", "plain"];
 const RECORDS: usize = 1000;
 /// Number of records that the group has consumed and committed.
+// RENAME COMMITTED COMMITTED_RECORDS
 const COMMITTED: usize = 300;
 const GROUP: &str = "readers";
 
@@ -151,6 +152,7 @@ fn populate_cluster(cluster: &Cluster, kafka: &Java, kcat: &Kcat) -> Result<(), 
     }
 }
 
+// RENAME write produce_records
 fn write(
     kcat: &Kcat,
     bootstrap: &str,
@@ -185,6 +187,7 @@ fn read_as_group(kafka: &Java, bootstrap: &str, count: usize) -> Result<Output, 
 }
 
 impl Takeover<'_> {
+    // RENAME import run_import
     fn import(&mut self, more: &[&str]) -> Result<Output, Failure> {
         let BrokerKind::Highwater(program) = self.ours else {
             return Err("only a Highwater broker takes a cluster over".to_owned());

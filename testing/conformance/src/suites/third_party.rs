@@ -13,6 +13,7 @@ use crate::report::{CheckStatus, Outcome, Tally};
 use crate::{Failure, target};
 
 /// Time allowed for downloading and building a suite's dependencies on a busy machine.
+// RENAME FETCH_SECONDS BUILD_TIMEOUT_SECONDS
 const FETCH_SECONDS: u64 = 3600;
 
 #[derive(Clone, Copy, Debug)]
@@ -52,6 +53,7 @@ pub const SUITES: [Suite; 4] = [
 
 /// Tests that need an unsupported feature, as lines of `suite: test = feature`. A `*` in the test
 /// name is a wildcard.
+// RENAME UNSUPPORTED UNSUPPORTED_TESTS
 const UNSUPPORTED: &str = include_str!("../../third-party-unsupported.txt");
 
 /// Prefix of lines that apply only to clusters with several brokers.

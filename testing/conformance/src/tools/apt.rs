@@ -159,6 +159,7 @@ pub(super) fn unpack(dir: &Path, packages: &[&str]) -> Result<(), Missing> {
 }
 
 /// Returns about 30 MB of real text: the files of the Unicode Character Database.
+// RENAME data_set text_corpus_files
 pub fn data_set() -> Result<Vec<PathBuf>, Missing> {
     let dir = tool_dir("unicode-data")?;
     let texts = dir.join("usr/share/unicode");

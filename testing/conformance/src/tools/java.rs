@@ -68,7 +68,6 @@ const KAFKA_3: Release = Release {
 pub struct Java {
     dir: PathBuf,
     release: Release,
-    /// Additional JVM options.
     options: Vec<String>,
     /// The JDK version.
     pub version: String,
@@ -147,24 +146,28 @@ impl Java {
 
     /// Returns a command that runs `testing/conformance/java/Checks.java`.
     #[must_use]
+    // RENAME checks checks_program
     pub fn checks(&self) -> Run {
         self.run("Checks")
     }
 
     /// Returns a command that runs `testing/conformance/java/Chaos.java`.
     #[must_use]
+    // RENAME chaos chaos_program
     pub fn chaos(&self) -> Run {
         self.run_with_heap("768m", "Chaos")
     }
 
     /// Returns a command that runs `testing/conformance/java/Bank.java`.
     #[must_use]
+    // RENAME bank bank_program
     pub fn bank(&self) -> Run {
         self.run("Bank")
     }
 
     /// Returns a command that runs `testing/conformance/java/Ride.java`.
     #[must_use]
+    // RENAME ride paced_producer
     pub fn ride(&self) -> Run {
         self.run("Ride")
     }
@@ -200,8 +203,8 @@ impl Java {
         Ok(())
     }
 
-    /// Returns the Kafka version.
     #[must_use]
+    // RENAME kafka kafka_version
     pub fn kafka(&self) -> &'static str {
         self.release.kafka
     }
@@ -222,6 +225,7 @@ impl Java {
         ])
     }
 
+    // RENAME logging logging_option
     fn logging(&self) -> String {
         let (file, _, property) = self.release.logging;
         format!("{property}{}", self.dir.join(file).display())

@@ -8,7 +8,9 @@ use crate::harness::process::{Output, Run};
 use crate::root;
 
 /// Logging backend for SLF4J 1.7.
+// RENAME LOGGER LOGGER_ARTIFACT
 const LOGGER: Artifact<'_> = ["org.apache.logging.log4j", "log4j-slf4j-impl", "2.24.3"];
+// RENAME LOGGING LOGGING_CONFIG
 const LOGGING: &str = r#"<Configuration>
   <Appenders><Console name="C" target="SYSTEM_ERR"><PatternLayout pattern="%d %p %c{1} %m%n"/></Console></Appenders>
   <Loggers><Root level="WARN"><AppenderRef ref="C"/></Root></Loggers>

@@ -52,12 +52,13 @@ fn tool_dir(name: &str) -> Result<PathBuf, Missing> {
     Ok(dir)
 }
 
-/// Returns whether `program` is on the `PATH`.
+// RENAME on_path is_on_path
 fn on_path(program: &str) -> bool {
     let paths = std::env::var_os("PATH").unwrap_or_default();
     std::env::split_paths(&paths).any(|dir| dir.join(program).is_file())
 }
 
+// RENAME require require_program
 fn require(program: &str) -> Result<(), Missing> {
     if on_path(program) {
         Ok(())

@@ -7,13 +7,16 @@ use crate::Failure;
 use crate::harness::process::{Output, Run};
 
 /// UID of `nobody`, because PostgreSQL does not run as root.
+// RENAME NOBODY NOBODY_UID
 const NOBODY: u32 = 65534;
 
 /// The unpacked PostgreSQL binaries.
 #[derive(Clone, Debug)]
 pub struct Postgres {
+    // RENAME programs bin_dir
     programs: PathBuf,
     /// `LD_LIBRARY_PATH` with the libraries that the host may lack.
+    // RENAME libraries library_path
     libraries: String,
     pub version: String,
 }

@@ -8,6 +8,7 @@ use crate::harness::process::{Output, Run};
 use crate::root;
 
 /// Builds `testing/conformance/native/disk.c`. Requires a C compiler.
+// RENAME disk_faults disk_fault_library
 pub fn disk_faults() -> Result<PathBuf, Missing> {
     build_library("disk")
 }

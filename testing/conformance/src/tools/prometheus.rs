@@ -8,12 +8,14 @@ use crate::Failure;
 use crate::harness::process::{Output, Run};
 
 /// Maven artifact of the JMX exporter.
+// RENAME EXPORTER EXPORTER_ARTIFACT
 const EXPORTER: &str = "jmx_prometheus_javaagent";
 const EXPORTER_VERSION: &str = "1.0.1";
 
 /// The `prometheus` and `promtool` binaries.
 #[derive(Clone, Debug)]
 pub struct Prometheus {
+    // RENAME programs bin_dir
     programs: PathBuf,
     pub version: String,
 }

@@ -7,6 +7,7 @@ use crate::harness::process::{Output, Run};
 use crate::root;
 
 /// The clients and their compression libraries.
+// RENAME CLIENTS CLIENT_PACKAGES
 const CLIENTS: [&str; 6] = [
     "confluent-kafka==2.16.1",
     "kafka-python==3.0.12",
@@ -16,6 +17,7 @@ const CLIENTS: [&str; 6] = [
     "crc32c",
 ];
 /// The maintained fork of Faust, its Kafka client, and its other dependencies.
+// RENAME FAUST FAUST_PACKAGES
 const FAUST: [&str; 4] = [
     "faust-streaming==0.15.3",
     "aiokafka==0.14.0",
@@ -54,6 +56,7 @@ pub fn faust() -> Result<Python, Missing> {
 
 /// Locates or creates a virtual environment with `packages`. The first two are reported as its
 /// version.
+// RENAME environment virtual_env
 fn environment(name: &str, description: &str, packages: &[&str]) -> Result<Python, Missing> {
     require("python3")?;
     let dir = tool_dir(name)?;

@@ -64,6 +64,7 @@ impl Java {
 }
 
 /// Parses the output of `get -s` commands. Each entry ends with its number of children.
+// RENAME parse parse_znodes
 fn parse(printed: &str) -> Result<Vec<ZnodeInfo>, Failure> {
     // The shell's banner ends with this line.
     let begin = "JLine support is disabled\n";

@@ -12,6 +12,7 @@ use crate::harness::process::{BackgroundProcess, Run};
 /// The ZooKeeper version that the metadata store is tested against.
 pub const ZOOKEEPER_VERSION: &str = "3.9.4";
 
+// RENAME LOGGING LOGGING_CONFIG
 const LOGGING: &str = r#"<configuration>
   <appender name="C" class="ch.qos.logback.core.ConsoleAppender"><encoder><pattern>%d %p %m%n</pattern></encoder></appender>
   <root level="WARN"><appender-ref ref="C"/></root>
@@ -29,7 +30,6 @@ pub struct Zookeeper {
 pub struct ServerOptions {
     /// Lines of `zoo.cfg`.
     pub settings: Vec<String>,
-    /// JVM options.
     pub jvm_options: Vec<String>,
     /// Whether brokers connect over TLS, on separate ports. `settings` must then configure the key
     /// stores.
@@ -45,7 +45,6 @@ pub struct ZookeeperServers {
     address: IpAddr,
     /// The plaintext client ports.
     pub ports: Vec<u16>,
-    /// The TLS client ports.
     tls_ports: Vec<u16>,
     running: Vec<Option<BackgroundProcess>>,
 }
@@ -216,6 +215,7 @@ impl ZookeeperServers {
 
     /// Returns the brokers' `zookeeper.connect` value, which uses the TLS ports if TLS is enabled.
     #[must_use]
+    // RENAME broker_connect broker_connect_string
     pub fn broker_connect(&self) -> String {
         match self.options.tls {
             true => self.connect_string(&self.tls_ports),
@@ -225,6 +225,7 @@ impl ZookeeperServers {
 
     /// Returns the `zookeeper.connect` value for plaintext connections.
     #[must_use]
+    // RENAME connect plaintext_connect_string
     pub fn connect(&self) -> String {
         self.connect_string(&self.ports)
     }

@@ -7,7 +7,7 @@ use types::{Offset, ProducerEpoch, ProducerId, Timestamp};
 use super::Target;
 use crate::mutation::{Random, crc, mutate};
 
-/// Maximum decompressed size of a batch.
+// RENAME INFLATED_BYTES_MAX MAX_DECOMPRESSED_BYTES
 const INFLATED_BYTES_MAX: u64 = 1 << 20;
 const NOW: Timestamp = Timestamp(1_700_000_000_000);
 

@@ -74,6 +74,7 @@ fn partition() -> TopicPartition {
     }
 }
 
+// RENAME open open_log
 fn open(disk: &SimDisk) -> Result<(LogDirectory, PartitionLog), LogError> {
     let files = Arc::new(FileCache::new(Arc::new(disk.clone()), 16));
     let identity = ClusterIdentity {
@@ -167,6 +168,7 @@ fn generate(random: &mut Random, intact: &Files) -> Vec<u8> {
 }
 
 /// Writes the files of an input to a simulated disk.
+// RENAME unpack unpack_to_disk
 fn unpack(mut input: &[u8]) -> Option<SimDisk> {
     let disk = SimDisk::new();
     let part = |input: &mut &[u8]| -> Option<Vec<u8>> {

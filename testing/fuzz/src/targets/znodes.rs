@@ -48,6 +48,7 @@ fn valid_trees() -> &'static [Vec<u8>] {
     })
 }
 
+// RENAME parse parse_tree
 fn parse(text: &str) -> ZnodeTree {
     let line = |line: &str| {
         let mut words = line.splitn(3, ' ');

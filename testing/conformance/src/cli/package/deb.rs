@@ -10,6 +10,7 @@ use crate::root;
 use super::release::{Release, VERSION, copy, write};
 
 const CONFIG_PATH: &str = "etc/highwater/server.properties";
+// RENAME SCRIPTS MAINTAINER_SCRIPTS
 const SCRIPTS: [&str; 3] = ["postinst", "prerm", "postrm"];
 
 /// Release files and their installation paths.
@@ -110,6 +111,7 @@ fn list_files(dir: &Path) -> Result<Vec<PathBuf>, String> {
     Ok(listed.flatten().map(|entry| entry.path()).collect())
 }
 
+// RENAME run run_command
 fn run(run: Run) -> Result<String, String> {
     run.output()
         .and_then(Output::success)

@@ -19,7 +19,6 @@ const BINARY_BYTES_MAX: u64 = 16_000_000;
 
 const INSTALL_CHECK_NAME: &str = "cargo install --git";
 
-/// Builds the packages.
 pub(super) fn build() -> Result<(), String> {
     let release = Release::build()?;
     for file in [release.build_archive()?, release.build_deb()?] {
@@ -49,6 +48,7 @@ pub(super) fn run(only: &[String]) -> Result<(), String> {
 }
 
 /// Installs the last commit of this repository.
+// RENAME install install_from_git
 fn install() -> Result<(), String> {
     let repository = format!("file://{}", root().display());
     let dir = target().join("install");

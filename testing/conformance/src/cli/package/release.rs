@@ -66,18 +66,19 @@ impl Release {
         Ok(archive)
     }
 
-    /// Returns the output directory for packages.
     pub(super) fn packages_dir(&self) -> &Path {
         self.dir.parent().unwrap_or(&self.dir)
     }
 }
 
+// RENAME copy copy_file
 pub(super) fn copy(from: &Path, to: &Path) -> Result<(), String> {
     create_parent_dir(to)?;
     let copied = fs::copy(from, to).map(drop);
     copied.map_err(|error| format!("{} to {}: {error}", from.display(), to.display()))
 }
 
+// RENAME write write_file
 pub(super) fn write(path: &Path, text: &str) -> Result<(), String> {
     create_parent_dir(path)?;
     fs::write(path, text).map_err(|error| format!("{}: {error}", path.display()))

@@ -50,6 +50,7 @@ const BROKER_RESOURCE: i8 = 4;
 pub struct Admin {
     addresses: Vec<String>,
     /// Index of the broker to try first, normally the last one that responded.
+    // RENAME first preferred_index
     first: Cell<usize>,
     /// Whether the brokers run Kafka 3, which lacks the KRaft-only APIs in ZooKeeper mode.
     is_kafka_3: bool,
@@ -57,6 +58,7 @@ pub struct Admin {
 
 impl Admin {
     #[must_use]
+    // RENAME of from_addresses
     pub fn of(addresses: Vec<String>) -> Self {
         Self {
             addresses,
@@ -280,6 +282,7 @@ impl Admin {
     }
 
     /// Waits until the first partition of a topic satisfies a predicate.
+    // RENAME until_partition wait_for_partition
     pub fn until_partition(
         &self,
         topic: &str,
@@ -298,6 +301,7 @@ impl Admin {
 
     /// Creates a topic and waits until every broker of this client reports a leader for each
     /// partition.
+    // RENAME create create_topic
     pub fn create(&self, topic: &NewTopic) -> Result<(), Failure> {
         let request = CreateTopicsRequest {
             topics: vec![topic.request()],
@@ -338,17 +342,14 @@ impl Admin {
         Ok(())
     }
 
-    /// Sets a topic config.
     pub fn set_topic_config(&self, topic: &str, name: &str, value: &str) -> Result<(), Failure> {
         self.set_config(TOPIC_RESOURCE, topic, name, value)
     }
 
-    /// Sets a cluster-wide broker config.
     pub fn set_cluster_config(&self, name: &str, value: &str) -> Result<(), Failure> {
         self.set_config(BROKER_RESOURCE, "", name, value)
     }
 
-    /// Sets a config of one broker.
     pub fn set_broker_config(&self, broker: i32, name: &str, value: &str) -> Result<(), Failure> {
         let address = self.addresses.get(usize::try_from(broker).unwrap_or(0));
         let address = address.ok_or("there is no such broker")?;
@@ -356,6 +357,7 @@ impl Admin {
             .set_config(BROKER_RESOURCE, &broker.to_string(), name, value)
     }
 
+    // RENAME delete delete_topic
     pub fn delete(&self, topic: &str) -> Result<(), Failure> {
         let request = DeleteTopicsRequest {
             topics: vec![DeleteTopicState {
@@ -438,7 +440,6 @@ impl Admin {
         Ok(())
     }
 
-    /// Returns the number of partitions that are being reassigned.
     pub fn reassignment_count(&self) -> Result<usize, Failure> {
         let request = ListPartitionReassignmentsRequest {
             timeout_ms: CONTROLLER_TIMEOUT_MS,

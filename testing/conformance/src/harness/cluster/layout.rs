@@ -3,7 +3,6 @@
 use super::Security;
 use crate::tools::ServerOptions;
 
-/// Where a cluster stores its metadata.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, clap::ValueEnum)]
 pub enum Store {
     /// A Raft quorum of controllers.
@@ -38,7 +37,6 @@ pub struct Layout {
     pub features: Vec<String>,
     /// Number of ZooKeeper servers, or zero to use a Raft quorum.
     pub zookeepers: usize,
-    /// Additional options for the ZooKeeper servers.
     pub zookeeper_options: ServerOptions,
     /// Security of client and inter-node connections.
     pub security: Security,
@@ -81,6 +79,7 @@ impl Layout {
 
     /// Adapts the layout to a metadata store. With ZooKeeper, any broker can become the controller.
     #[must_use]
+    // RENAME stored_in with_store
     pub fn stored_in(mut self, store: Store) -> Self {
         if store == Store::Zookeeper {
             if let Controllers::Separate(count) = self.controllers {

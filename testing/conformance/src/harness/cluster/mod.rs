@@ -31,7 +31,7 @@ pub use views::{NewTopic, PartitionView, QuorumView, TopicView};
 
 /// Timeout for all brokers to register and a controller to become active.
 const FORMATION_TIMEOUT: Duration = Duration::from_secs(300);
-/// Node ID of the first dedicated controller.
+// RENAME FIRST_CONTROLLER FIRST_CONTROLLER_ID
 pub const FIRST_CONTROLLER: i32 = 100;
 /// Port for clients and followers when each node has its own IP address.
 const CLIENT_PORT: u16 = 9092;
@@ -43,6 +43,7 @@ const CLUSTER_ID: &str = "aGlnaHdhdGVyLXRlc3RzMw";
 pub struct Cluster {
     kind: BrokerKind,
     dir: PathBuf,
+    // RENAME keep keep_dir
     keep: bool,
     nodes: Vec<Node>,
     network: Option<Network>,
@@ -240,7 +241,6 @@ impl Cluster {
         }
     }
 
-    /// Returns the ID of the active controller.
     pub fn active_controller(&self) -> Result<i32, Failure> {
         match &self.zookeeper {
             Some(_) => self.admin().controller(),
@@ -302,7 +302,6 @@ impl Cluster {
         node.and_then(Node::process_id)
     }
 
-    /// Returns the process IDs of all running nodes.
     #[must_use]
     pub fn process_ids(&self) -> Vec<u32> {
         self.nodes.iter().filter_map(Node::process_id).collect()

@@ -15,6 +15,7 @@ pub struct Network {
     name: String,
     /// The first three octets of every address.
     prefix: [u8; 3],
+    // RENAME nodes node_count
     nodes: usize,
     /// Commands that undo the active faults.
     undo_commands: Vec<String>,
@@ -172,6 +173,7 @@ impl Network {
         Ok(())
     }
 
+    // RENAME on_router run_on_router
     fn on_router(&self, command: &str) -> Result<(), Failure> {
         let router = self.router();
         let mut words = vec!["netns", "exec", &router];
@@ -191,6 +193,7 @@ impl Drop for Network {
     }
 }
 
+// RENAME ip run_ip
 fn ip(arguments: &[&str]) -> Result<(), Failure> {
     let run = Run::new("ip").args(arguments).output()?;
     run.success()

@@ -23,7 +23,6 @@ pub struct Node {
     wrapper: Vec<String>,
     running: Option<BackgroundProcess>,
     paused: bool,
-    /// Additional environment variables.
     environment: Vec<(String, String)>,
 }
 
@@ -90,6 +89,7 @@ impl Node {
 
     /// Returns the controller address, or an empty string for a broker-only node.
     #[must_use]
+    // RENAME controller controller_address
     pub fn controller(&self) -> String {
         let shared = self
             .spec
@@ -120,6 +120,7 @@ impl Node {
 
     /// Returns the log directory.
     #[must_use]
+    // RENAME data data_dir
     pub fn data(&self) -> PathBuf {
         self.dir.join("data")
     }
@@ -129,8 +130,8 @@ impl Node {
         &self.dir
     }
 
-    /// Returns the directory of a partition's log.
     #[must_use]
+    // RENAME partition partition_dir
     pub fn partition(&self, topic: &str, partition: i32) -> PathBuf {
         self.data().join(format!("{topic}-{partition}"))
     }
@@ -142,10 +143,12 @@ impl Node {
         String::from_utf8_lossy(&bytes).into_owned()
     }
 
+    // RENAME log log_path
     fn log(&self) -> PathBuf {
         self.dir.join("node.log")
     }
 
+    // RENAME properties properties_path
     fn properties(&self) -> PathBuf {
         self.dir.join("server.properties")
     }
@@ -181,6 +184,7 @@ impl Node {
     }
 
     /// Sets an environment variable for future starts.
+    // RENAME set_variable set_env_var
     pub fn set_variable(&mut self, name: &str, value: &str) {
         self.environment.push((name.to_owned(), value.to_owned()));
     }
@@ -204,6 +208,7 @@ impl Node {
     }
 
     /// Formats Kafka's storage. Does nothing for Highwater, which needs no formatting.
+    // RENAME format format_storage
     pub(crate) fn format(&self, cluster_id: &str, features: &[String]) -> Result<(), Failure> {
         let BrokerKind::Kafka(java) = &self.kind else {
             return Ok(());
@@ -376,6 +381,7 @@ impl Node {
     }
 }
 
+// RENAME read read_file
 fn read(path: &Path) -> Result<Vec<u8>, Failure> {
     std::fs::read(path).map_err(|error| format!("{}: {error}", path.display()))
 }

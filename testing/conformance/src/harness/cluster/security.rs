@@ -9,11 +9,12 @@ use crate::harness::brokers::BrokerKind;
 use crate::harness::process::Run;
 
 /// Name of the secure listener. Clients use it, and so does replication with [`Security::SaslSsl`].
+// RENAME LISTENER SECURE_LISTENER
 pub(super) const LISTENER: &str = "SECURE";
 const SECURITY_PACKAGE: &str = "org.apache.kafka.common.security";
+// RENAME CLIENT CLIENT_USER
 const CLIENT: &str = "client";
 
-/// The security protocol of a cluster.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Security {
     Plaintext,

@@ -77,8 +77,8 @@ impl NewTopic {
         }
     }
 
-    /// Adds a topic config.
     #[must_use]
+    // RENAME with with_config
     pub fn with(mut self, name: &str, value: &str) -> Self {
         self.configs.push((name.to_owned(), value.to_owned()));
         self
@@ -88,6 +88,7 @@ impl NewTopic {
         &self.name
     }
 
+    // RENAME request to_creatable_topic
     pub(super) fn request(&self) -> CreatableTopic {
         let assignments = self
             .assignment

@@ -17,7 +17,6 @@ const START_TIMEOUT: Duration = Duration::from_secs(30);
 pub(super) struct AuthorizationServer {
     /// The `iss` claim of its tokens.
     pub(super) issuer: String,
-    /// URL of the JWKS endpoint.
     pub(super) jwks_url: String,
     /// A token for the user `alice`.
     pub(super) token: String,

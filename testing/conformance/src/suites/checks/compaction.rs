@@ -30,9 +30,11 @@ const TOPIC: &str = "compacted";
 /// Keys that are overwritten repeatedly. All other records have unique keys.
 const KEYS: [&str; 3] = ["k1", "k2", "k3"];
 /// Number of updates per key in one round.
+// RENAME UPDATES UPDATES_PER_KEY
 const UPDATES: usize = 300;
 /// Number of filler records. Together they exceed a segment, which makes all earlier records
 /// eligible for cleaning.
+// RENAME FILLERS FILLER_COUNT
 const FILLERS: usize = 24;
 const FILLER_BYTES: usize = 64 << 10;
 /// Timeout for the cleaner to compact a topic.

@@ -14,7 +14,6 @@ use crate::report::Outcome;
 use crate::tools::{Java, Kcat};
 
 const TOPIC: &str = "disk";
-/// Topic for transactional records.
 const TRANSACTION_TOPIC: &str = "disk-ledger";
 
 /// Timeout of the transaction that is left open. When it expires, the current coordinator aborts

@@ -80,6 +80,7 @@ fn golden_path(name: &str) -> PathBuf {
 }
 
 /// Compares a transcript with Kafka's, line by line.
+// RENAME compare compare_with_golden
 fn compare(name: &str, transcript: &str, is_ours: bool) -> Result<(), Failure> {
     let path = golden_path(name);
     let with_path = |error: std::io::Error| format!("{}: {error}", path.display());

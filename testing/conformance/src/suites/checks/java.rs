@@ -10,7 +10,6 @@ use crate::harness::process::Run;
 use crate::report::Outcome;
 use crate::tools::Java;
 
-/// Runs the Java client checks.
 pub(super) fn suite(clients: &Clients, broker: &mut Broker) -> Vec<Outcome> {
     match &clients.java {
         Ok(java) => {
@@ -21,7 +20,6 @@ pub(super) fn suite(clients: &Clients, broker: &mut Broker) -> Vec<Outcome> {
     }
 }
 
-/// Runs the command-line tool checks.
 pub(super) fn tools_suite(clients: &Clients, broker: &mut Broker) -> Vec<Outcome> {
     let mut outcomes = run_checks("java tools", &clients.java, &CHECKS, broker);
     if broker.is_in_cluster() {
@@ -176,6 +174,7 @@ const MULTI_BROKER_CHECKS: [Check<Java>; 2] = [
     },
 ];
 
+// RENAME tool tool_command
 fn tool(java: &Java, broker: &Broker, class: &str) -> Run {
     java.run(&format!("{TOOLS_PACKAGE}.{class}"))
         .args(["--bootstrap-server", &broker.bootstrap()])
@@ -446,6 +445,7 @@ fn alter_and_describe_configs(java: &Java, broker: &mut Broker, _: &str) -> Resu
     )
 }
 
+// RENAME bad_config rejects_invalid_config
 fn bad_config(java: &Java, broker: &mut Broker, _: &str) -> Result<(), Failure> {
     let change = ["--alter", "--add-config", "cleanup.policy=nonsense"];
     expect_output(

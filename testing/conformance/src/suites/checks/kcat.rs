@@ -127,6 +127,7 @@ pub(crate) fn consume(kcat: &Kcat, broker: &Broker, topic: &str) -> Result<Strin
         .text())
 }
 
+// RENAME sorted sorted_lines
 fn sorted(text: &str) -> Vec<&str> {
     let mut lines: Vec<&str> = text.lines().collect();
     lines.sort_unstable();
@@ -145,6 +146,7 @@ fn expect_same_lines(actual: &str, expected: &str) -> Result<(), Failure> {
     )
 }
 
+// RENAME metadata check_metadata
 fn metadata(kcat: &Kcat, broker: &mut Broker, topic: &str) -> Result<(), Failure> {
     produce(kcat, broker, topic, "x\n", &[])?;
     let text = kcat
@@ -195,6 +197,7 @@ fn idempotent_round_trip(kcat: &Kcat, broker: &mut Broker, topic: &str) -> Resul
     )
 }
 
+// RENAME with_acks produce_with_acks
 fn with_acks(kcat: &Kcat, broker: &Broker, topic: &str, acks: &str) -> Result<(), Failure> {
     let text = number_lines(0, 1000);
     // Create the topic first, because an unacknowledged record for a missing topic may be lost.
@@ -210,6 +213,7 @@ fn with_acks(kcat: &Kcat, broker: &Broker, topic: &str, acks: &str) -> Result<()
     }
 }
 
+// RENAME record_fields check_record_fields
 fn record_fields(kcat: &Kcat, broker: &mut Broker, topic: &str) -> Result<(), Failure> {
     let run = kcat.run(&broker.bootstrap());
     let run = run.args([
@@ -268,6 +272,7 @@ fn offsets_by_timestamp(kcat: &Kcat, broker: &mut Broker, topic: &str) -> Result
     )
 }
 
+// RENAME from_offset consume_from_offset
 fn from_offset(kcat: &Kcat, broker: &mut Broker, topic: &str) -> Result<(), Failure> {
     let run = kcat
         .run(&broker.bootstrap())

@@ -9,15 +9,19 @@ use crate::report::Outcome;
 use crate::target;
 use crate::tools::{self, Java, Missing};
 
+// RENAME PLAIN PLAIN_MODULE
 const PLAIN: &str = "org.apache.kafka.common.security.plain.PlainLoginModule required";
+// RENAME SCRAM SCRAM_MODULE
 const SCRAM: &str = "org.apache.kafka.common.security.scram.ScramLoginModule required";
 const USER: &str = "alice";
 const PASSWORD: &str = "alice-secret";
+// RENAME OAUTH OAUTH_MODULE
 const OAUTH: &str = "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required";
 const MECHANISMS: &[&str] = &["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", BEARER];
 /// Prefix of the JVM properties (`.urls`, `.files`) that list the URLs and files allowed in OAuth
 /// settings.
 const ALLOW_LIST_PROPERTY: &str = "org.apache.kafka.sasl.oauthbearer.allowed";
+// RENAME BEARER OAUTH_MECHANISM
 const BEARER: &str = "OAUTHBEARER";
 /// Maximum length of client output in a failure message.
 const MAX_OUTPUT_CHARS: usize = 300;
@@ -132,7 +136,6 @@ fn write_client_config(broker: &Broker, mechanism: &str, user: &str, password: &
     path.display().to_string()
 }
 
-/// Returns the path of the Java client's token file.
 fn token_file(broker: &Broker) -> String {
     let path = broker.data().with_file_name("token");
     path.display().to_string()

@@ -79,7 +79,6 @@ pub(crate) fn kcat_smoke(kcat: &Kcat, broker: &mut Broker) -> Vec<Outcome> {
     kcat::smoke(kcat, broker)
 }
 
-/// Runs the protocol-level checks of fetch sessions.
 pub(crate) fn run_fetch_checks(broker: &mut Broker) -> Vec<Outcome> {
     fetch::suite(broker)
 }

@@ -13,14 +13,19 @@ use super::context::Producer;
 use crate::Failure;
 
 /// Byte positions of the CRC and of the first byte that it covers.
+// RENAME CHECKSUM_AT CRC_POSITION
 const CHECKSUM_AT: usize = 17;
+// RENAME CHECKSUM_DATA_AT CRC_DATA_POSITION
 const CHECKSUM_DATA_AT: usize = 21;
-/// Byte positions of the base and maximum timestamps.
+// RENAME BASE_TIMESTAMP_AT BASE_TIMESTAMP_POSITION
 const BASE_TIMESTAMP_AT: usize = 27;
+// RENAME MAX_TIMESTAMP_AT MAX_TIMESTAMP_POSITION
 const MAX_TIMESTAMP_AT: usize = 35;
 /// Byte position of the producer ID, which is followed by the epoch and base sequence.
+// RENAME PRODUCER_AT PRODUCER_ID_POSITION
 const PRODUCER_AT: usize = 43;
 /// Library name of Kafka's Java client.
+// RENAME JAVA JAVA_CLIENT
 const JAVA: &str = "java";
 /// Client libraries with captured batches. Each has its own encoders.
 pub(crate) const LIBRARIES: [&str; 5] = [JAVA, "librdkafka", "kafka-python", "sarama", "franz-go"];
@@ -44,7 +49,6 @@ pub(crate) enum Codec {
 /// A defect injected into a batch.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Defect {
-    /// The CRC is wrong.
     WrongChecksum,
     /// The last byte is missing.
     Truncated,

@@ -18,6 +18,7 @@ use super::spec::{Corruption, RequestSpec, Step};
 use crate::Failure;
 
 /// Placeholder for a response to a corrupted request that cannot be decoded.
+// RENAME OTHER_VERSION UNDECODABLE_RESPONSE
 const OTHER_VERSION: &str = "an answer of another version";
 
 /// The clients' connections, keyed by client number and broker index, and their shared context.
@@ -97,7 +98,6 @@ impl Clients {
         }
     }
 
-    /// Returns an open connection to the pool.
     pub(super) fn release_connection(
         &mut self,
         client: u8,

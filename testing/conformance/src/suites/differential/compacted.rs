@@ -17,11 +17,12 @@ use crate::clients::partition::{produce, read};
 use crate::clients::wire::Connection;
 use crate::harness::cluster::{Admin, NewTopic, until};
 
-/// Number of update batches.
+// RENAME BATCHES UPDATE_BATCHES
 const BATCHES: usize = 60;
 const KEYS: usize = 25;
 /// The filler records together exceed a minimum-size segment, which makes all earlier records
 /// eligible for cleaning.
+// RENAME FILLERS FILLER_COUNT
 const FILLERS: i64 = 3;
 const FILLER_BYTES: usize = 600_000;
 /// Timeout for the cleaner to compact the log.

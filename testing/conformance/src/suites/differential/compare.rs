@@ -183,6 +183,7 @@ fn compare_values(request: &str, path: &str, pair: (&Value, &Value), diffs: &mut
 /// Returns whether the array at `path` is keyed by name. For configs, API versions and features,
 /// one side may have more entries than the other.
 fn is_keyed_by_name(path: &str) -> bool {
+    // RENAME NAMED KEYED_ARRAYS
     const NAMED: [&str; 4] = [
         "configs",
         "api_keys",

@@ -22,6 +22,7 @@ use crate::harness::cluster::until;
 /// Error code of the response that assigns a new member its ID.
 const MEMBER_ID_REQUIRED: i16 = 79;
 /// First client number reserved for group membership requests.
+// RENAME FIRST_CLIENT FIRST_MEMBER_CLIENT
 const FIRST_CLIENT: u8 = 100;
 /// Timeout for the coordinator to process a JoinGroup request.
 const JOIN_TIMEOUT: std::time::Duration = std::time::Duration::from_secs(15);
@@ -285,7 +286,7 @@ impl Clients {
         Ok(members.map(|member| member.member_id.to_string()).collect())
     }
 
-    /// Sends a request to the group's coordinator.
+    // RENAME call call_coordinator
     fn call(
         &mut self,
         group: u8,

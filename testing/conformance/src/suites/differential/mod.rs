@@ -101,7 +101,6 @@ impl Topology {
     }
 }
 
-/// Options of a differential run.
 #[derive(Clone, Debug)]
 pub struct RunOptions {
     pub seed: u64,
@@ -123,7 +122,6 @@ pub struct Finding {
     pub occurrences: usize,
 }
 
-/// Results of a differential run.
 #[derive(Clone, Debug, Default)]
 pub struct Summary {
     /// Number of sequences sent.
@@ -136,12 +134,13 @@ pub struct Summary {
     pub findings: BTreeMap<String, Finding>,
 }
 
-/// The two clusters being compared.
 struct ClusterPair {
     kafka: ClusterUnderTest,
     highwater: ClusterUnderTest,
     intended: IntendedDifferences,
+    // RENAME runs run_count
     runs: usize,
+    // RENAME now now_ms
     now: i64,
     /// Whether any broker config was altered since the clusters started.
     is_reconfigured: bool,
@@ -196,6 +195,7 @@ pub fn run(
 }
 
 /// Checks that the generator covers every API that Highwater supports.
+// RENAME check_covered check_api_coverage
 fn check_covered(supported: &[i16]) -> Result<(), Failure> {
     let covered = generator::covered_api_keys();
     let is_missing = |key: &&i16| !covered.contains(key) && !UNENCODABLE_APIS.contains(key);

@@ -62,7 +62,6 @@ fn normalize_field(name: &str, value: Value, context: &RunContext) -> Value {
     }
 }
 
-/// Returns the fields that identify an element.
 fn identifying_fields(item: &Value) -> Vec<&(String, Value)> {
     const IDENTIFYING_FIELDS: [&str; 8] = [
         "name",
@@ -105,7 +104,6 @@ fn merge_topics(items: Vec<Value>) -> Vec<Value> {
     merged
 }
 
-/// The field that lists the partitions of a topic.
 const PARTITIONS_FIELD: &str = "partitions";
 
 fn partitions(item: &Value) -> Option<&Vec<Value>> {
@@ -205,6 +203,7 @@ fn normalize_leaf(name: &str, text: String, context: &RunContext) -> String {
 /// Masks a broker-generated UUID, alone or as a suffix:
 /// `client-01234567-89ab-4def-8123-456789abcdef`.
 fn mask_uuid(text: &str) -> String {
+    // RENAME LENGTH UUID_LENGTH
     const LENGTH: usize = 36;
     let (name, end) = text
         .strip_suffix('"')

@@ -24,6 +24,7 @@ impl Random {
     }
 
     /// Returns `true` with a probability of `percent` percent.
+    // RENAME percent chance_percent
     pub(crate) fn percent(&mut self, percent: usize) -> bool {
         self.below(100) < percent
     }

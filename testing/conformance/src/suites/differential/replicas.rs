@@ -21,12 +21,14 @@ const RETRIABLE_ERRORS: [i16; 2] = [1, 78];
 /// Request versions that identify topics by name and allow fetching from followers.
 const LIST_OFFSETS_VERSION: i16 = 5;
 const FETCH_VERSION: i16 = 12;
+// RENAME CLIENT POLLING_CLIENT
 const CLIENT: u8 = 99;
 
 /// A broker's ListOffsets result for one partition.
 struct LatestOffset {
     partition: PartitionRef,
     error: i16,
+    // RENAME end end_offset
     end: i64,
 }
 
@@ -34,7 +36,9 @@ struct LatestOffset {
 struct LogRange {
     partition: PartitionRef,
     error: i16,
+    // RENAME start log_start_offset
     start: i64,
+    // RENAME watermark high_watermark
     watermark: i64,
 }
 

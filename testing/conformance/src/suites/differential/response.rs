@@ -16,7 +16,6 @@ use super::transactions;
 use super::tree::Value;
 use crate::Failure;
 
-/// Maximum decompressed size of a batch.
 const MAX_DECOMPRESSED_BYTES: u64 = 64 << 20;
 
 /// The result of sending one request.
@@ -32,7 +31,6 @@ pub(crate) enum RequestOutcome {
     Unreadable(String),
 }
 
-/// A request and its outcome.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Exchange {
     /// API name and version, such as `Produce v9`.

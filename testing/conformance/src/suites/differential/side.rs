@@ -32,7 +32,6 @@ const TRANSACTION_STATE: &str = "__transaction_state";
 /// Config resource type of topics.
 const TOPIC_RESOURCE: i8 = 2;
 
-/// A running cluster under test.
 #[derive(Debug)]
 pub(crate) struct ClusterUnderTest {
     cluster: Cluster,
@@ -48,7 +47,6 @@ pub(crate) struct StepResult {
 }
 
 impl StepResult {
-    /// Returns whether any request timed out.
     pub(crate) fn has_timeout(&self) -> bool {
         let mut exchange = self.exchanges.iter();
         exchange.any(|exchange| exchange.outcome == RequestOutcome::TimedOut)
@@ -231,6 +229,7 @@ impl ClusterUnderTest {
 }
 
 /// Reassigns an internal topic so that its partitions have the same leaders in both clusters.
+// RENAME place_coordinators reassign_internal_topic
 fn place_coordinators(cluster: &Cluster, topic: &str) -> Result<(), Failure> {
     const ASSIGNMENTS: [[i32; 3]; 4] = [[0, 1, 2], [1, 2, 0], [2, 0, 1], [0, 1, 2]];
     let admin = cluster.admin();

@@ -5,7 +5,6 @@ use std::fmt;
 use std::iter::Peekable;
 use std::str::Chars;
 
-/// A node in a message tree.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) enum Value {
     /// A number, a quoted string, a byte string or `None`.

@@ -12,7 +12,6 @@ use crate::harness::brokers::{Broker, BrokerKind, check_small_disk_support};
 use crate::harness::cluster::{NewTopic, until};
 use crate::report::Outcome;
 
-/// Size of the file system.
 const DISK_BYTES: u64 = 24 << 20;
 /// Size of a file that is deleted later to free space.
 const FILLER_BYTES: usize = 4 << 20;
@@ -40,6 +39,7 @@ pub(super) fn suite(kind: &BrokerKind) -> Vec<Outcome> {
     ]
 }
 
+// RENAME start start_broker
 fn start(kind: &BrokerKind, setting: &str) -> Result<Broker, Failure> {
     // Remove deleted logs almost immediately.
     let settings = [
@@ -72,7 +72,6 @@ fn produce_until_full(broker: &Broker, topic: &str) -> Result<i64, Failure> {
     Err(format!("{RECORDS_MAX} records fit on the disk"))
 }
 
-/// Waits until the broker accepts a record.
 fn wait_until_writable(broker: &Broker, topic: &str) -> Result<(), Failure> {
     let value = vec![b'v'; RECORD_BYTES];
     until(TIMEOUT, "writes are accepted again", || {

@@ -23,6 +23,7 @@ const TIMEOUT: Duration = Duration::from_secs(30);
 struct MissingFilesCase {
     name: &'static str,
     /// Selects the paths to remove, relative to the log directory.
+    // RENAME removes should_remove
     removes: fn(&str) -> bool,
     /// Fragments that the startup error must contain. Empty if the broker must start.
     expected_error: &'static [&'static str],

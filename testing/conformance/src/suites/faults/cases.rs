@@ -15,6 +15,7 @@ use crate::Failure;
 use crate::harness::cluster::Store::{self, Quorum, Zookeeper};
 
 #[rustfmt::skip]
+// RENAME CHAOS CHAOS_PLANS
 const CHAOS: &[Plan] = &[
     plan("kill-leader", Other, &[now(Leader, Kill)]),
     plan("kill-leader-controller", Leader, &[now(Leader, Kill)]),
@@ -137,11 +138,12 @@ pub(super) const DEFAULT_CHAOS_CASES: [&str; 16] = [
     "detects-diverged-replica",
 ];
 
-/// The cases that are part of the smoke test.
+// RENAME SMOKE SMOKE_CASES
 pub(super) const SMOKE: [&str; 2] = ["concurrent-clients", "zk-leader-killed"];
 
 /// The chaos plans that leave a majority of the nodes healthy. They also run in the `partial`
 /// group.
+// RENAME HEALTHY_MAJORITY HEALTHY_MAJORITY_PLANS
 const HEALTHY_MAJORITY: [&str; 21] = [
     "kill-leader",
     "kill-leader-controller",
@@ -201,6 +203,7 @@ const PARTIAL_FAILURES: &[Plan] = &[
 /// Slow faults have fewer repetitions. Runs with Kafka or with untuned clients also have fewer, and
 /// the limits do not apply to them.
 #[rustfmt::skip]
+// RENAME FAILOVER FAILOVER_BENCHMARKS
 const FAILOVER: &[Failover] = &[
     Failover::new(plan("kill-leader", Other, &[now(Leader, Kill)]), 300, 1000)
         .with_repetitions([20, 5], [5, 1]),
@@ -267,6 +270,7 @@ impl Case {
         self
     }
 
+    // RENAME sabotage with_sabotage
     pub(super) fn sabotage(mut self, description: &'static str) -> Self {
         self.sabotage = Some(description);
         self

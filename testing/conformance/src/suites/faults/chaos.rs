@@ -48,6 +48,7 @@ enum Defect {
 }
 
 /// Returns the cases of this group that need custom code in addition to a fault plan.
+// RENAME other_cases custom_cases
 pub(super) fn other_cases() -> [Case; 3] {
     const PARTITIONED_LEADER: Plan = plan(
         "",
@@ -150,11 +151,12 @@ fn run_with_defect(
     summary_or_failure(summary, &problems)
 }
 
+// RENAME start start_fixture
 fn start(context: &Context<'_>, plan: &Plan) -> Result<Fixture, Failure> {
     let layout = with_short_timeouts(context.fault_tolerant_layout().networked());
     let mut layout = layout.with_setting("log.retention.check.interval.ms=1000");
     if context.store == Store::Zookeeper {
-        // The shortest session that ZooKeeper grants by default.
+        // The shortest session timeout that ZooKeeper allows by default.
         layout = layout.with_setting("zookeeper.session.timeout.ms=4000");
     }
     if plan.setup == Setup::SmallSegments {

@@ -23,6 +23,7 @@ pub(super) const RECOVERY_TIMEOUT: Duration = Duration::from_secs(90);
 /// Size of the ensemble in cases that kill ZooKeeper servers.
 pub(super) const ZOOKEEPER_SERVERS: usize = 3;
 /// The file that fills a disk.
+// RENAME BALLAST FILLER_FILE
 const BALLAST: &str = "ballast";
 const DISK_FAULT_FILE: &str = "disk-fault";
 const CLOCK_FILE: &str = "clock";
@@ -180,6 +181,7 @@ impl Fixture {
         self.cluster.admin().create(&topic)
     }
 
+    // RENAME id broker_id
     pub(super) fn id(&self, role: Role) -> i32 {
         self.replicas[role as usize]
     }

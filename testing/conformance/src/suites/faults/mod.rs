@@ -80,6 +80,7 @@ pub struct Options {
 
 /// A family of cases that share a workload and its assertions.
 #[derive(Clone, Copy, Debug)]
+// RENAME Group CaseGroup
 struct Group {
     name: &'static str,
     /// The workload and the assertions, for the report.
@@ -89,9 +90,11 @@ struct Group {
     supports_security: bool,
 }
 
+// RENAME Check CheckFn
 type Check = Box<dyn Fn(&Context<'_>) -> Result<Summary, Failure>>;
 
 /// A row of the table in [`cases`].
+// RENAME Case FaultCase
 struct Case {
     group: Group,
     name: String,
@@ -174,7 +177,8 @@ impl Context<'_> {
 #[derive(Clone, Debug)]
 struct Summary {
     text: String,
-    /// The longest write gap. Only set by cases in which Highwater's gap must not exceed Kafka's.
+    /// The longest pause between two acknowledged writes. Only set by cases in which Highwater's
+    /// pause must not exceed Kafka's.
     gap: Option<Duration>,
 }
 
@@ -193,6 +197,7 @@ fn summary_or_failure(summary: String, problems: &[String]) -> Result<String, Fa
     }
 }
 
+// RENAME select select_cases
 fn select(options: &Options) -> Result<Vec<Case>, Failure> {
     let mut names = options.names.clone();
     if names.is_empty() {

@@ -30,13 +30,16 @@ const TOPICS: [(&str, [i32; 3], bool); 3] = [
     ("load-1", [1, 2, 0], false),
     ("load-flushed", [2, 0, 1], true),
 ];
-/// Busy threads for each CPU.
+// RENAME SPINNERS_PER_CPU BUSY_THREADS_PER_CPU
 const SPINNERS_PER_CPU: usize = 2;
 /// The disk writer flushes after this many 1 MiB blocks, and then starts a new file.
 const BLOCKS_PER_FLUSH: usize = 1024;
 
+// RENAME CONTROLLER_EPOCH CONTROLLER_EPOCH_METRIC
 const CONTROLLER_EPOCH: &str = "kafka_server_raft_metrics_current_epoch";
+// RENAME LEADER_ELECTIONS ELECTIONS_METRIC
 const LEADER_ELECTIONS: &str = "highwater_controller_leaderelections_total";
+// RENAME ISR_SHRINKS ISR_SHRINKS_METRIC
 const ISR_SHRINKS: &str = "kafka_server_replicamanager_isrshrinks_total";
 
 /// Counts of the events that only a failure should cause.

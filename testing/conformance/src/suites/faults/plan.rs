@@ -120,10 +120,12 @@ pub(super) const fn plan(name: &'static str, controller: Role, steps: &'static [
 }
 
 impl Plan {
+    // RENAME on with_setup
     pub(super) const fn on(self, setup: Setup) -> Self {
         Self { setup, ..self }
     }
 
+    // RENAME outage allow_outage
     pub(super) const fn outage(self) -> Self {
         Self {
             allows_outage: true,

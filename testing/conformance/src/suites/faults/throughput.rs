@@ -156,6 +156,7 @@ pub(super) fn longest_gap_ms(entries: &[Entry]) -> u64 {
 
 /// Returns the acknowledgements per second. The measurement starts `warm_up_seconds` after the last
 /// client received its first acknowledgement.
+// RENAME rate acks_per_second
 pub(super) fn rate(entries: &[Entry], warm_up_seconds: u64) -> u64 {
     let mut first: BTreeMap<&str, u64> = BTreeMap::new();
     for entry in acknowledgements(entries) {

@@ -20,7 +20,9 @@ const GROUP: Group = Group {
     supports_security: false,
 };
 
+// RENAME ORDERS ORDERS_TOPIC
 const ORDERS: &str = "orders";
+// RENAME ACCOUNTS ACCOUNTS_TOPIC
 const ACCOUNTS: &str = "accounts";
 const ASSIGNMENT: [&[i32]; 3] = [&[0, 1, 2], &[1, 2, 0], &[2, 0, 1]];
 const ORDERS_PER_ROUND: usize = 20_000;

@@ -81,7 +81,9 @@ pub(super) struct Failover {
     /// Replaces both limits on ZooKeeper.
     zookeeper_limit_ms: Option<u128>,
     /// Repetitions, indexed by [`Tuning`].
+    // RENAME highwater_times highwater_repetitions
     highwater_times: [usize; 2],
+    // RENAME kafka_times kafka_repetitions
     kafka_times: [usize; 2],
     allows_client_errors: bool,
 }
@@ -99,6 +101,7 @@ impl Failover {
         }
     }
 
+    // RENAME on_zookeeper with_zookeeper_limit
     pub(super) const fn on_zookeeper(mut self, limit_ms: u128) -> Self {
         self.zookeeper_limit_ms = Some(limit_ms);
         self
@@ -164,6 +167,7 @@ impl Failover {
 
 /// The measurements of all repetitions of a failover benchmark.
 #[derive(Default)]
+// RENAME Gaps GapMeasurements
 struct Gaps {
     durations: Vec<Duration>,
     /// Errors that reached the application.

@@ -12,6 +12,7 @@ use super::{COUNT_COMMAND, PRODUCE_COMMAND, Packages, START_TIMEOUT, expect_outp
 const CLUSTER_ID: &str = "4L6g3nShT-eMCtK--X86sw";
 
 /// Typical environment variables for Kafka's image, including some that apply only to Java.
+// RENAME VARIABLES KAFKA_ENV_VARS
 const VARIABLES: [(&str, &str); 11] = [
     ("CLUSTER_ID", CLUSTER_ID),
     ("KAFKA_NODE_ID", "5"),
@@ -84,6 +85,7 @@ impl Image {
         Ok(image)
     }
 
+    // RENAME step apply_instruction
     fn step(&mut self, step: &str, context: &Path) -> Result<(), Failure> {
         let (instruction, rest) = step.split_once(' ').unwrap_or((step, ""));
         match instruction {

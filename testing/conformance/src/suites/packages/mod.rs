@@ -23,7 +23,6 @@ const COUNT_COMMAND: &str = "highwater consume orders --from-beginning --exit-at
 /// The output of `cargo xtask conformance package --build`.
 #[derive(Debug)]
 pub struct Packages {
-    /// The Debian package.
     pub debian: PathBuf,
     /// The package directory, which is also the container build context.
     pub dir: PathBuf,
@@ -32,7 +31,6 @@ pub struct Packages {
 /// A package check. Requires root.
 pub type Check = fn(&Packages) -> Result<(), Failure>;
 
-/// All checks with their names.
 pub const CHECKS: [(&str, Check); 5] = [
     ("install, start, use and stop one node", one_node),
     ("upgrade a node in use, and remove it", upgrade),
@@ -61,6 +59,7 @@ fn expect_output(system: &System, command: &str, expected: &str) -> Result<(), F
     }
 }
 
+// RENAME one_node check_single_node
 fn one_node(packages: &Packages) -> Result<(), Failure> {
     let system = System::boot("host1", None)?;
     install(&system, &packages.debian)?;
@@ -157,6 +156,7 @@ fn build_previous_version(package: &Path) -> Result<PathBuf, Failure> {
 }
 
 /// Sets up three machines by following the comments in the packaged `server.properties`.
+// RENAME three_nodes check_three_nodes
 fn three_nodes(packages: &Packages) -> Result<(), Failure> {
     let network = Network::create(3)?;
     let names = ["host1", "host2", "host3"];

@@ -49,6 +49,7 @@ pub(super) fn run_cases(broker: &Broker, java: &Java) -> Result<Vec<String>, Fai
     Ok(results)
 }
 
+// RENAME prepare create_topics_and_acls
 fn prepare(broker: &Broker, java: &Java) -> Result<(), Failure> {
     let admin = write_client_config(broker, "admin")?;
     let tool = |class: &str| {

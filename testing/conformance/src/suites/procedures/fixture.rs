@@ -13,10 +13,13 @@ use crate::harness::process::{Output, Run};
 
 const NODES: [i32; 3] = [1, 2, 3];
 /// Logged when a node starts serving clients.
+// RENAME UNFENCED UNFENCED_MESSAGE
 const UNFENCED: &str = "the controller unfenced this broker";
 /// Logged when a node has reloaded the keys or certificates of its client listener.
+// RENAME RELOADED RELOADED_MESSAGE
 const RELOADED: &str = "listener BROKER uses its new certificates";
 /// A fake `scp` that maps `HOST:/etc/highwater/NAME` to that node's directory.
+// RENAME SCP FAKE_SCP_SCRIPT
 const SCP: &str = "#!/bin/sh\nexec cp \"$1\" \"machines/${2%%:*}/${2##*/}\"\n";
 
 /// A cluster and its administrator's machine.

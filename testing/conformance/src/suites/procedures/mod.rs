@@ -20,9 +20,10 @@ pub(crate) const PAGE: &str = "docs/secure-a-cluster.md";
 /// Timeout for each step. It is generous so that the test passes on an overloaded machine.
 const TIMEOUT: Duration = Duration::from_secs(120);
 
-/// The procedures that run under load, in order. Replacing the CA includes renewing the
-/// certificates, and the restarts of the last procedure make all nodes and clients use the new
-/// ones.
+/// The procedures that run under load, in order. The procedure that replaces the CA also renews the
+/// certificates. The restarts in the last procedure make all nodes and clients use the renewed
+/// certificates.
+// RENAME UNDER_LOAD PROCEDURES_UNDER_LOAD
 const UNDER_LOAD: [&str; 4] = [
     "Secure a running cluster",
     "Replace the CA",
@@ -90,12 +91,14 @@ fn run(kind: &BrokerKind, java: &Java, store: Store, scenario: Scenario) -> Resu
         .map_err(|failure| format!("{failure}\nlogs are in {}", runner.fixture.cluster.keep()))
 }
 
+// RENAME new_cluster secure_new_cluster
 fn new_cluster(runner: &mut Runner<'_>) -> Result<(), Failure> {
     runner.run_procedure("Secure a new cluster")?;
     runner.written.push("hello".to_owned());
     runner.verify()
 }
 
+// RENAME running_cluster secure_running_cluster
 fn running_cluster(runner: &mut Runner<'_>) -> Result<(), Failure> {
     runner.fixture.start()?;
     runner
@@ -128,6 +131,7 @@ struct Runner<'a> {
     fixture: Fixture,
     producer: Option<Producer>,
     /// The records of all producers that have finished.
+    // RENAME written produced_records
     written: Vec<String>,
 }
 

@@ -3,14 +3,11 @@
 use crate::Failure;
 use crate::harness::cluster::Store;
 
-/// One step of a procedure.
 #[derive(PartialEq, Eq, Debug)]
 pub(super) enum Step {
-    /// Runs a shell script.
     Shell(String),
     /// Adds or replaces lines of every node's `server.properties`.
     Settings(String),
-    /// Starts all nodes.
     Start,
     /// Restarts the nodes one by one.
     RollingRestart,

@@ -27,7 +27,9 @@ pub(super) struct Producer {
     name: String,
     process: BackgroundProcess,
     /// Dropping this closes the process's standard input.
+    // RENAME stop stop_signal
     stop: Sender<()>,
+    // RENAME feeder writer_thread
     feeder: JoinHandle<usize>,
 }
 
@@ -97,6 +99,7 @@ impl Producer {
 }
 
 /// Writes lines until it is stopped or the process exits, and returns their number.
+// RENAME feed write_records
 fn feed(mut input: ChildStdin, name: &str, stopped: &mpsc::Receiver<()>) -> usize {
     let mut count = 0;
     while stopped.recv_timeout(RECORD_INTERVAL) == Err(RecvTimeoutError::Timeout)

@@ -16,6 +16,7 @@ use crate::harness::process::Run;
 use crate::tools::{JavaProgram, KAFKA_VERSION, Missing, java_program};
 
 /// Maven coordinates of the Kafka Connect runtime.
+// RENAME RUNTIME RUNTIME_ARTIFACT
 pub(super) const RUNTIME: [&str; 3] = ["org.apache.kafka", "connect-runtime", KAFKA_VERSION];
 /// Timeout for a worker to accept a connector or start a task.
 const ASSIGNMENT_TIMEOUT: Duration = Duration::from_secs(120);
@@ -73,6 +74,7 @@ impl Workers {
     }
 
     /// Creates a connector, retrying until the first worker accepts it.
+    // RENAME create create_connector
     pub(super) fn create(&self, name: &str, settings: &Value) -> Result<(), Failure> {
         let path = format!("/connectors/{name}/config");
         let first = self.rest_addresses.borrow().first().copied();

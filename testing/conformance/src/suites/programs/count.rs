@@ -12,9 +12,7 @@ const KEYS: u64 = 16;
 /// Summary of a run in which every record was delivered.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct DeliveryStats {
-    /// Number of acknowledged records.
     pub acknowledged: usize,
-    /// Number of duplicate deliveries.
     pub duplicates: usize,
     /// Whether per-key order was required and verified.
     pub ordered: bool,
@@ -24,6 +22,7 @@ impl DeliveryStats {
     /// Compares the acknowledged records with the delivered ones, given in arrival order. Fails if
     /// a record is missing or, with `ordered`, first arrived after a later record with the same
     /// key.
+    // RENAME of verify_delivery
     pub fn of(acknowledged: &[u64], arrived: &[u64], ordered: bool) -> Result<Self, Failure> {
         let missing = missing_records(acknowledged, arrived);
         if let Some(first) = missing.first() {

@@ -14,16 +14,15 @@ use crate::harness::cluster::until;
 use crate::harness::process::{Output, Run};
 use crate::tools::{JavaProgram, Missing, Postgres, java_program, postgres};
 
+// RENAME CONNECTOR CONNECTOR_ARTIFACT
 const CONNECTOR: [&str; 3] = ["io.debezium", "debezium-connector-postgres", "3.7.1.Final"];
 
-/// Timeout for the database to start.
 const START_TIMEOUT: Duration = Duration::from_secs(60);
 
 struct Debezium {
     workers: Workers,
     program: JavaProgram,
     postgres: Postgres,
-    /// The database's port.
     port: Cell<u16>,
 }
 

@@ -10,10 +10,12 @@ use crate::harness::cluster::{Cluster, Layout, NewTopic};
 use crate::harness::process::{BackgroundProcess, Output, Run};
 
 /// The source topic, with 4 partitions.
+// RENAME INPUT INPUT_TOPIC
 pub const INPUT: &str = "input";
 /// The sink topic, with 4 partitions.
+// RENAME OUTPUT OUTPUT_TOPIC
 pub const OUTPUT: &str = "output";
-/// Time between two records, in microseconds.
+// RENAME PACE_US RECORD_INTERVAL_US
 const PACE_US: &str = "10000";
 
 /// The cluster and helper processes of one program.
@@ -31,6 +33,7 @@ impl<'a> Fixture<'a> {
     }
 
     /// Creates the topics on a running cluster.
+    // RENAME of from_cluster
     pub fn of(mut cluster: Cluster, clients: &'a Clients) -> Result<Self, Failure> {
         if std::env::var_os("KEEP_BROKERS").is_some() {
             cluster.keep();
@@ -75,12 +78,14 @@ impl<'a> Fixture<'a> {
 
     /// Returns a command that writes numbered, keyed records to the topic `input`. It retries on
     /// errors and runs until its standard input is closed.
+    // RENAME writer producer_command
     pub fn writer(&self) -> Result<Run, Failure> {
         let go = self.clients.go.as_ref().map_err(ToString::to_string)?;
         Ok(go.run().args(["write", &self.bootstrap(), INPUT, PACE_US]))
     }
 
     /// Returns a command that consumes the topic `input` in a group until it is killed.
+    // RENAME reader consumer_command
     pub fn reader(&self) -> Result<Run, Failure> {
         let go = self.clients.go.as_ref().map_err(ToString::to_string)?;
         Ok(go.run().args(["read-sarama", &self.bootstrap(), INPUT]))

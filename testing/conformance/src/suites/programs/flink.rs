@@ -11,6 +11,7 @@ use crate::tools::{JavaProgram, Missing, java_program};
 use crate::{Failure, root};
 
 const FLINK_VERSION: &str = "2.2.1";
+// RENAME CONNECTOR CONNECTOR_ARTIFACT
 const CONNECTOR: [&str; 3] = ["org.apache.flink", "flink-connector-kafka", "5.0.0-2.2"];
 /// The `--add-opens` flags from Flink's own scripts, and a longer Pekko startup timeout for busy
 /// machines. Flink's own startup timeout setting does not change Pekko's.
@@ -27,7 +28,7 @@ struct Flink {
     program: JavaProgram,
     /// Flink's name for the delivery guarantee.
     guarantee: &'static str,
-    /// The job manager's RPC port.
+    // RENAME manager job_manager_port
     manager: Cell<u16>,
 }
 
@@ -40,6 +41,7 @@ pub(super) fn find_exactly_once(_: &Clients) -> Result<InstalledProgram, Missing
     find_with("EXACTLY_ONCE")
 }
 
+// RENAME find_with find_with_guarantee
 fn find_with(guarantee: &'static str) -> Result<InstalledProgram, Missing> {
     let artifact = |name| ["org.apache.flink", name, FLINK_VERSION];
     let artifacts = [

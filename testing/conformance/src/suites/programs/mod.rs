@@ -115,10 +115,10 @@ pub struct InstalledProgram {
 }
 
 /// Runs the program against a cluster of the given kind and returns a summary of the result.
+// RENAME RunAgainst RunProgramFn
 type RunAgainst = dyn Fn(&BrokerKind, &Clients) -> Result<String, Failure>;
 
 impl InstalledProgram {
-    /// Wraps a [`Pipeline`].
     pub fn pipeline(version: impl Into<String>, program: impl Pipeline + 'static) -> Self {
         Self::custom(version, move |kind, clients| {
             pipeline::run(kind, clients, &program).map(|count| count.to_string())
@@ -149,7 +149,6 @@ impl fmt::Debug for InstalledProgram {
 pub struct ProgramResult {
     /// Whether all records were delivered.
     pub outcome: Outcome,
-    /// Summary of the delivered records.
     pub summary: String,
 }
 

@@ -11,7 +11,7 @@ use crate::harness::brokers::BrokerKind;
 use crate::harness::cluster::until;
 use crate::harness::process::{BackgroundProcess, Run};
 
-/// Number of concurrent workers.
+// RENAME WORKERS WORKER_COUNT
 const WORKERS: usize = 2;
 /// Number of records to write before and after each kill.
 const RECORDS_PER_PHASE: usize = 400;
@@ -25,6 +25,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(500);
 pub trait Pipeline {
     /// Returns the command for a new worker with the unique `number`. All workers share one log
     /// file.
+    // RENAME worker worker_command
     fn worker(&self, fixture: &Fixture<'_>, number: usize) -> Result<Run, Failure>;
 
     /// Starts services that the workers depend on, such as a database.
@@ -45,6 +46,7 @@ pub trait Pipeline {
     /// Returns the producer command. It must number its records from 0, print `A NUMBER` for each
     /// acknowledgement, and print `DONE COUNT` when its input is closed. The default is a Go client
     /// that writes to the topic `input`.
+    // RENAME writer producer_command
     fn writer(&self, fixture: &Fixture<'_>) -> Result<Run, Failure> {
         fixture.writer()
     }
@@ -54,12 +56,10 @@ pub trait Pipeline {
         fixture.read(OUTPUT)
     }
 
-    /// Returns whether the program guarantees per-key order.
     fn keeps_order(&self) -> bool {
         true
     }
 
-    /// Returns whether the program guarantees exactly-once delivery.
     fn is_exactly_once(&self) -> bool {
         false
     }
@@ -122,6 +122,7 @@ pub(super) fn run(
     }
 }
 
+// RENAME start start_worker
 fn start(
     program: &dyn Pipeline,
     fixture: &Fixture<'_>,
@@ -132,6 +133,7 @@ fn start(
         .start(&fixture.workers_log())
 }
 
+// RENAME acknowledged acked_sequences
 fn acknowledged(writer: &PacedProducer) -> Vec<u64> {
     let acks = writer.log().acks;
     acks.iter().map(|ack| ack.sequence).collect()

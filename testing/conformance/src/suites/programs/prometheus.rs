@@ -16,7 +16,6 @@ use crate::harness::process::{BackgroundProcess, Run};
 use crate::tools::{self, Missing, Prometheus};
 use crate::{Failure, root};
 
-/// The dashboards' queries.
 const DASHBOARD_QUERIES: &str = include_str!("../../../dashboards.txt");
 /// The dashboard that uses the brokers' metric names unchanged. The other dashboard needs
 /// `metric_relabel_configs`.
@@ -107,6 +106,7 @@ impl Server<'_> {
         Ok(value.and_then(|value| value.parse().ok()))
     }
 
+    // RENAME until_number wait_for_value
     fn until_number(&self, query: &str, expected: u64) -> Result<(), Failure> {
         until(
             OBSERVATION_TIMEOUT,
@@ -125,6 +125,7 @@ impl Server<'_> {
     }
 
     /// Waits until every dashboard query has data, except those whose metric Highwater lacks.
+    // RENAME until_queries_have_data wait_for_query_data
     fn until_queries_have_data(&self, when: &str) -> Result<BTreeSet<usize>, Failure> {
         until(OBSERVATION_TIMEOUT, "every panel has data", || {
             let with_results = self.queries_with_data()?;
@@ -338,6 +339,7 @@ fn check_unsupported_list(with_results: &BTreeSet<usize>) -> Result<(), Failure>
 }
 
 /// Formats how many of a dashboard's queries have data.
+// RENAME coverage format_coverage
 fn coverage(dashboard: &str, with_results: &BTreeSet<usize>) -> String {
     let queries = panel_queries()
         .enumerate()

@@ -7,6 +7,7 @@ use crate::clients::Clients;
 use crate::harness::process::Run;
 use crate::tools::{JavaProgram, Missing, java_program};
 
+// RENAME LIBRARY SPRING_ARTIFACT
 const LIBRARY: [&str; 3] = ["org.springframework.kafka", "spring-kafka", "4.1.3"];
 
 struct Spring(JavaProgram);

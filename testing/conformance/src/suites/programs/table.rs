@@ -29,6 +29,7 @@ pub fn render_report(generated_on: &str, rows: &[Row]) -> String {
     text
 }
 
+// RENAME cell format_cell
 fn cell(result: Option<&ProgramResult>) -> String {
     let text = match result {
         None => return "–".to_owned(),

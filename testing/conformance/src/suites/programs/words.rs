@@ -18,10 +18,10 @@ use crate::{Failure, root};
 const LINES_PER_PHASE: usize = 300;
 /// Timeout for all words to be counted. A dead instance's transaction must time out first.
 const COUNT_TIMEOUT: Duration = Duration::from_secs(600);
-/// The input text.
+// RENAME TEXT INPUT_FILE
 const TEXT: &str = "LICENSE";
 
-/// Occurrences of each word.
+// RENAME Counts WordCounts
 type Counts = BTreeMap<String, u64>;
 
 pub(super) fn find(_: &Clients) -> Result<InstalledProgram, Missing> {
@@ -86,6 +86,7 @@ fn run(kind: &BrokerKind, clients: &Clients, program: &JavaProgram) -> Result<St
     }
 }
 
+// RENAME start start_instance
 fn start(
     program: &JavaProgram,
     fixture: &Fixture<'_>,

@@ -20,7 +20,9 @@ const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The transactional ID of each transaction that eventually commits, and the key that it
 /// overwrites. No later round updates these keys.
+// RENAME COMMITTED COMMITTED_TXN
 const COMMITTED: (&str, &str) = ("compacted-committed", "key 0");
+// RENAME OPEN OPEN_TXN
 const OPEN: (&str, &str) = ("compacted-open", "key 1");
 
 /// Writes the topic and waits until it is compacted as far as possible, so that reopening cannot

@@ -24,7 +24,7 @@ pub struct RecordedVariant {
     killed: bool,
 }
 
-/// All recorded variants.
+// RENAME STATES VARIANTS
 pub const STATES: [RecordedVariant; 4] = [
     RecordedVariant {
         name: "quorum-stopped",
@@ -52,12 +52,14 @@ const CODECS: [&str; 5] = ["none", "gzip", "snappy", "lz4", "zstd"];
 /// Number of records in each codec's topic.
 const RECORDS: usize = 500;
 /// Number of records per topic that the group has consumed.
+// RENAME COMMITTED CONSUMED_RECORDS
 const COMMITTED: usize = 200;
 const GROUP: &str = "readers";
 /// A topic with several segments and custom configs.
 const LONG_TOPIC: &str = "long";
 const LONG_RECORDS: usize = 12_000;
 /// Keeps the recorded offsets from expiring.
+// RENAME KEEP_OFFSETS OFFSET_RETENTION_SETTING
 const KEEP_OFFSETS: &str = "offsets.retention.minutes=2147483647";
 
 /// Commands whose JSON output must keep every field, and every value except those of
@@ -96,7 +98,7 @@ fn layout(state: &RecordedVariant) -> Layout {
     layout.with_setting(KEEP_OFFSETS)
 }
 
-/// Returns the binary that the cluster runs.
+// RENAME program binary_path
 pub(super) fn program(cluster: &Cluster) -> Result<&Path, Failure> {
     match cluster.kind() {
         BrokerKind::Highwater(program) => Ok(program),

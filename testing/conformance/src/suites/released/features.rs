@@ -24,7 +24,6 @@ impl Features {
         Ok(Self { listener })
     }
 
-    /// Writes the data.
     pub(super) fn fill(&self, cluster: &Cluster) -> Result<(), Failure> {
         self.listener.fill(cluster)?;
         compaction::fill(cluster)?;

@@ -12,10 +12,12 @@ use crate::clients::wire::Connection;
 use crate::harness::brokers::{Broker, BrokerKind};
 use crate::harness::process::Run;
 
+// RENAME Source ListEntriesFn
 type Source = fn(&BrokerKind) -> Result<BTreeSet<String>, Failure>;
 
 /// For each interface list: its file name, the function that records it, and the function that
 /// returns the current entries. The current entries may be a superset of the recorded ones.
+// RENAME LISTS INTERFACE_LISTS
 const LISTS: [(&str, Source, Source); 4] = [
     ("commands.txt", commands, commands),
     ("settings.txt", settings, mentioned_settings),
@@ -130,7 +132,7 @@ fn mentioned_metrics(kind: &BrokerKind) -> Result<BTreeSet<String>, Failure> {
     Ok(names)
 }
 
-/// Returns all backquoted strings on a page.
+// RENAME quoted backquoted_strings
 fn quoted(page: &str) -> BTreeSet<String> {
     let lines = page
         .lines()
@@ -138,7 +140,7 @@ fn quoted(page: &str) -> BTreeSet<String> {
     lines.map(str::to_owned).collect()
 }
 
-/// Returns every API version that a broker supports.
+// RENAME requests supported_api_versions
 fn requests(kind: &BrokerKind) -> Result<BTreeSet<String>, Failure> {
     let broker = Broker::start(kind.clone(), &[])?;
     let mut connection = Connection::open(&broker.bootstrap())?;

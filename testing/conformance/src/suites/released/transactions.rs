@@ -28,8 +28,11 @@ pub(super) const SETTINGS: [&str; 3] = [
     "transaction.state.log.min.isr=1",
 ];
 
+// RENAME COMMITTED COMMITTED_TXN_ID
 const COMMITTED: &str = "committed";
+// RENAME ABORTED ABORTED_TXN_ID
 const ABORTED: &str = "aborted";
+// RENAME OPEN OPEN_TXN_ID
 const OPEN: &str = "open";
 /// A short timeout, so that the open transaction is already past it when the data is recorded.
 /// Every later check then sees the transaction in the same state.
@@ -43,6 +46,7 @@ pub(crate) struct CommittedView {
     pub(crate) high_watermark: i64,
     pub(crate) last_stable_offset: i64,
     /// The first offset of each aborted transaction.
+    // RENAME aborted aborted_offsets
     pub(crate) aborted: Vec<i64>,
 }
 

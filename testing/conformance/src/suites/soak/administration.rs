@@ -45,6 +45,7 @@ pub(super) fn reassign(context: &Context, mut random: Random) {
 ///
 /// Any step can fail during a fault, and a request that timed out can take effect later. Records
 /// are therefore written and read by topic id, and a failed round is skipped.
+// RENAME churn run_topic_churn
 pub(super) fn churn(context: &Context, mut random: Random) {
     let admin = Admin::of(context.deployment.admin.clone());
     let mut clients = [PRODUCER, CONSUMER].map(|user| Client::new(context, Some(user)));

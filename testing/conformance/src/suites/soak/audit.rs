@@ -7,10 +7,12 @@ use crate::Failure;
 use crate::harness::cluster::Cluster;
 
 /// File name of the audit log in each node's directory.
+// RENAME FILE AUDIT_FILE
 pub(super) const FILE: &str = "audit.log";
 
 /// Events and actions that every run must log. Only their presence is checked, because a kill can
 /// lose individual lines.
+// RENAME EXPECTED EXPECTED_EVENTS
 const EXPECTED: [(&str, &str); 4] = [
     ("event", "login"),
     ("action", "create_topic"),

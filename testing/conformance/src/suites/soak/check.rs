@@ -67,8 +67,8 @@ fn summarize(log: &Log, problems: Vec<String>) -> Option<String> {
     ))
 }
 
-/// Checks that a record may be visible. A visible record proves that its operation was committed,
-/// so the rest of that operation must be visible too.
+/// Checks that a record that a consumer received is allowed to be visible. A visible record proves
+/// that its operation was committed, so all other records of that operation must be visible too.
 fn check_visible_record(history: &mut History, log: &Log, record: &Record) -> Result<(), String> {
     let offset = record.offset;
     let write = record
@@ -205,8 +205,8 @@ pub(super) fn find_disagreement(one: &Log, other: &Log) -> Option<String> {
 }
 
 /// Checks that a committed offset belongs to the last committed operation, or to a
-/// non-transactional commit with an unknown outcome. A transaction whose outcome is still unknown
-/// has no visible records, so its offset must not be visible either.
+/// non-transactional commit with an unknown outcome. If a transaction's outcome is still unknown,
+/// none of its records were visible, so its offset must not be visible either.
 fn check_offset(history: &History, committed: &CommittedOffset) -> Option<String> {
     let CommittedOffset {
         node,

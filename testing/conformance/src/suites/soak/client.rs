@@ -21,7 +21,7 @@ use crate::clients::wire::Connection;
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 const RETRY_BACKOFF: Duration = Duration::from_millis(50);
 
-/// Errors that no fault of the soak test can justify.
+/// Errors that must never occur, whichever faults the soak test injects.
 const FORBIDDEN_ERRORS: [ErrorCode; 7] = [
     ErrorCode::SaslAuthenticationFailed,
     ErrorCode::TopicAuthorizationFailed,
@@ -59,7 +59,6 @@ impl fmt::Display for Error {
     }
 }
 
-/// Converts an error code to a result.
 pub(super) fn check_error_code(code: i16) -> Result<(), Error> {
     match ErrorCode::from_code(code).unwrap_or(ErrorCode::UnknownServerError) {
         ErrorCode::None => Ok(()),
@@ -68,6 +67,7 @@ pub(super) fn check_error_code(code: i16) -> Result<(), Error> {
 }
 
 /// Returns the only element that a response is expected to contain.
+// RENAME single only_element
 pub(super) fn single<T>(elements: impl IntoIterator<Item = T>) -> Result<T, Error> {
     let first = elements.into_iter().next();
     first.ok_or_else(|| Error::NoResponse("the response is empty".to_owned()))
@@ -97,6 +97,7 @@ pub(super) struct Client<'a> {
     connections: BTreeMap<i32, Connection>,
     routes: BTreeMap<Route, i32>,
     leader_epochs: LeaderEpochs,
+    // RENAME lookups lookup_count
     lookups: usize,
     /// Maximum time to keep retrying a request.
     pub(super) retry_timeout: Duration,

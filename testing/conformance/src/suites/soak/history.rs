@@ -6,7 +6,8 @@ use bytes::Bytes;
 
 use super::topics::Partition;
 
-/// The outcome of an operation: a transaction, a batch outside of one, or an offset commit.
+/// The outcome of an operation, which is a transaction, a non-transactional batch or an offset
+/// commit.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Outcome {
     /// The broker acknowledged the operation.
@@ -37,8 +38,8 @@ pub(super) struct History {
     pub(super) outcomes: Vec<Outcome>,
     /// Each record carries its index in this list as a header.
     pub(super) writes: Vec<Write>,
-    /// For each group and partition of the ledger, the operations that committed an offset, in
-    /// order. The committed offset is the number of the operation.
+    /// For each group and partition of the `LEDGER` topic, the operations that committed an offset,
+    /// in order. Each operation commits its own number as the offset.
     pub(super) commits: BTreeMap<(String, i32), Vec<usize>>,
 }
 

@@ -47,12 +47,10 @@ const REQUIRED_COUNTERS: [&str; 6] = [
     "faults",
 ];
 
-/// The parameters of a run.
 #[derive(Clone, Copy, Debug)]
 pub struct Options {
     /// How long load and faults last. Startup and the final reads take additional time.
     pub duration: Duration,
-    /// The metadata store.
     pub store: Store,
     /// Determines the faults and the choices of the clients, but not the timing of threads.
     pub seed: u64,

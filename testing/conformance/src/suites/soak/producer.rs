@@ -24,12 +24,14 @@ use super::topics::{LEDGER, Partition, RETENTION_MS};
 use super::{Context, now_ms};
 use crate::clients::transactor::TransactionResult;
 
-/// Transaction timeout. It is longer than the long transactions, and shorter than the final wait
-/// for open transactions.
+/// Transaction timeout. It exceeds the duration of the test's long transactions, but is shorter
+/// than the final wait for open transactions.
 const TRANSACTION_TIMEOUT_MS: i32 = 120_000;
 /// The first version of `Produce` that identifies topics by ID.
+// RENAME PRODUCE_BY_ID PRODUCE_BY_ID_VERSION
 pub(super) const PRODUCE_BY_ID: i16 = 13;
 /// The last version of `Produce` that does not add its partition to the transaction.
+// RENAME PRODUCE_V1 TXN_V1_PRODUCE_VERSION
 const PRODUCE_V1: i16 = 11;
 
 /// The protocol that a producer uses.
@@ -218,7 +220,6 @@ impl<'a> Producer<'a> {
         )
     }
 
-    /// Commits or aborts the transaction.
     pub(super) fn end(&mut self, result: TransactionResult) -> Result<(), Error> {
         let request = EndTxnRequest {
             transactional_id: Text::from(&*self.name),

@@ -22,13 +22,13 @@ const POLL_INTERVAL: Duration = Duration::from_millis(200);
 const READ_COMMITTED: i8 = 1;
 const EARLIEST: i64 = -2;
 
-/// A record that a consumer received.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) struct Record {
     pub(super) offset: i64,
     pub(super) key: Bytes,
     pub(super) value: Option<Bytes>,
     /// The record's index in the history's list of writes, taken from the record header.
+    // RENAME write write_index
     pub(super) write: Option<usize>,
 }
 
@@ -37,10 +37,11 @@ pub(super) struct Record {
 pub(super) struct Log {
     pub(super) partition: Partition,
     /// Name of the reader in failure messages.
+    // RENAME source reader_name
     pub(super) source: String,
     /// The highest log start offset that a broker reported.
+    // RENAME start log_start_offset
     pub(super) start: i64,
-    /// The offset of the next fetch.
     pub(super) position: i64,
     /// The high watermark in the last response.
     pub(super) high_watermark: i64,
@@ -186,6 +187,7 @@ fn fetch_earliest_offset(
 }
 
 /// Follows all tracked partitions until the run ends, and returns the records that it received.
+// RENAME follow tail_partitions
 pub(super) fn follow(context: &Context) -> Vec<Log> {
     let mut client = Client::new(context, Some(CONSUMER));
     client.retry_timeout = Duration::ZERO;

@@ -9,8 +9,10 @@ use crate::Failure;
 use crate::harness::cluster::security::{create_certificate, jaas_settings, mechanism_settings};
 
 /// The user that may write. Its password, like the consumer's, is the name followed by `-secret`.
+// RENAME PRODUCER PRODUCER_USER
 pub(super) const PRODUCER: &str = "producer";
 /// The user that may read.
+// RENAME CONSUMER CONSUMER_USER
 pub(super) const CONSUMER: &str = "consumer";
 
 /// Writes a certificate to `dir`. Returns the node settings and the clients' TLS configuration.

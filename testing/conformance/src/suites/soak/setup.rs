@@ -18,6 +18,7 @@ use crate::harness::brokers::{BrokerKind, free_address};
 use crate::harness::cluster::{Cluster, Layout, until};
 
 /// Background intervals and delays that are set to 1, the smallest value that keeps them periodic.
+// RENAME INTERVALS INTERVAL_SETTINGS
 const INTERVALS: [&str; 13] = [
     "log.cleaner.backoff.ms",
     "log.initial.task.delay.ms",
@@ -75,10 +76,12 @@ const ACLS: [(&str, i8, i8, i8, &str); 7] = [
 #[derive(Debug)]
 pub(super) struct Deployment {
     /// The SASL_SSL listeners, for applications and replication.
+    // RENAME sasl sasl_addresses
     pub(super) sasl: Vec<String>,
     /// Client TLS configuration that trusts the certificate of the SASL_SSL listeners.
     pub(super) tls: Arc<ClientConfig>,
     /// The plaintext listeners, whose anonymous user is a super user.
+    // RENAME admin admin_addresses
     pub(super) admin: Vec<String>,
     /// The partitions of the tracked and the internal topics.
     pub(super) partitions: Vec<Partition>,

@@ -25,6 +25,7 @@ pub(super) struct Topic {
 /// transaction was committed.
 pub(super) const LEDGER: Topic = Topic::new("soak-ledger", 3);
 /// Holds the long transactions, which would otherwise block the last stable offset of other topics.
+// RENAME LONG LONG_TRANSACTIONS
 pub(super) const LONG: Topic = Topic::new("soak-long", 3);
 pub(super) const TABLE: Topic = Topic::new("soak-table", 6).compacted();
 pub(super) const EVENTS: Topic = Topic::new("soak-events", 2).with_retention();
@@ -35,8 +36,10 @@ pub(super) const OFFSETS: Topic = Topic::new("__consumer_offsets", 2).compacted(
 pub(super) const TRANSACTIONS: Topic = Topic::new("__transaction_state", 2).compacted();
 
 /// The topics whose records the history tracks.
+// RENAME TRACKED TRACKED_TOPICS
 pub(super) const TRACKED: [Topic; 5] = [LEDGER, LONG, TABLE, EVENTS, WINDOW];
 /// The topics that the coordinators write.
+// RENAME INTERNAL INTERNAL_TOPICS
 pub(super) const INTERNAL: [Topic; 2] = [OFFSETS, TRANSACTIONS];
 
 impl Topic {
@@ -80,7 +83,6 @@ impl Topic {
             .with("delete.retention.ms", &TOMBSTONE_RETENTION_MS.to_string())
     }
 
-    /// Returns all partitions of the topic with this id.
     pub(super) fn partitions(self, topic_id: Uuid) -> impl Iterator<Item = Partition> {
         (0..self.partitions).map(move |index| Partition {
             topic: self,

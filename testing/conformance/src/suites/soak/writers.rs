@@ -15,8 +15,8 @@ use crate::clients::transactor::TransactionResult;
 /// The pauses between two operations, which limit the load.
 const BATCH_INTERVAL: Duration = Duration::from_millis(120);
 const TRANSACTION_INTERVAL: Duration = Duration::from_millis(200);
-/// Duration of a long transaction. It is long enough for the partition leader to ask the
-/// coordinator whether the transaction is hanging.
+/// Long enough for the partition leader to ask the coordinator whether the transaction is hanging.
+// RENAME LONG_TRANSACTION LONG_TRANSACTION_TIME
 const LONG_TRANSACTION: Duration = Duration::from_secs(55);
 /// The number of keys per partition that all producers overwrite and delete.
 const SHARED_KEYS: usize = 12;
@@ -109,8 +109,8 @@ pub(super) fn long_transactions(context: &Context, mut random: Random) {
     );
 }
 
-/// How a producer ends a transaction.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+// RENAME Ending TransactionEnd
 enum Ending {
     Commit,
     Abort,

@@ -13,6 +13,7 @@ use crate::report::Outcome;
 use crate::tools::Java;
 
 const BROKER: i32 = 0;
+// RENAME MODULE LOGIN_MODULE
 const MODULE: &str = "org.apache.kafka.common.security.scram.ScramLoginModule required";
 const ACL_TOOL: &str = "kafka.admin.AclCommand";
 const CONFIG_TOOL: &str = "kafka.admin.ConfigCommand";
@@ -136,6 +137,7 @@ impl Fixture<'_> {
         run.output()?.success().map(drop)
     }
 
+    // RENAME allow add_allow_acl
     fn allow(&self, user: &str, topic: &str, pattern: &str) -> Result<(), Failure> {
         let run = self
             .tool(ACL_TOOL)
@@ -159,6 +161,7 @@ impl Fixture<'_> {
     }
 
     /// Lists the topics that a user can see. Fails if authentication fails.
+    // RENAME topics_of visible_topics
     fn topics_of(&mut self, user: &str, password: &str) -> Result<String, Failure> {
         let text = format!(
             "security.protocol=SASL_PLAINTEXT\n\
@@ -176,6 +179,7 @@ impl Fixture<'_> {
     }
 
     /// Waits until `user` sees exactly `topics`.
+    // RENAME until_visible wait_for_topics
     fn until_visible(&mut self, user: &str, topics: &str) -> Result<(), Failure> {
         let password = format!("{user}-secret");
         let mut last = String::new();

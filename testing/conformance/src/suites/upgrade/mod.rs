@@ -23,15 +23,19 @@ const IN_SYNC_TIMEOUT: Duration = Duration::from_secs(90);
 /// How long the clients run before the first restart and after the last one.
 const SETTLE_TIME: Duration = Duration::from_secs(5);
 /// Total records per second across all clients.
+// RENAME RATE RECORDS_PER_SECOND
 const RATE: u64 = 600;
 /// Slack added to the allowed acknowledgement gap, for noisy machines.
+// RENAME NOISE_MS GAP_TOLERANCE_MS
 const NOISE_MS: u64 = 500;
 
 /// One rolling restart of all nodes.
 struct Round {
     description: &'static str,
     /// Start and end of the round in nanoseconds, on the monotonic clock that client histories use.
+    // RENAME from start_nanos
     from: u64,
+    // RENAME to end_nanos
     to: u64,
 }
 

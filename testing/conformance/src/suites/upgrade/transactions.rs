@@ -11,6 +11,7 @@ use crate::harness::cluster::{Cluster, Layout, NewTopic, until};
 use crate::harness::process::Run;
 use crate::report::Outcome;
 
+// RENAME LEDGER LEDGER_TOPIC
 const LEDGER: &str = "ledger";
 /// Replica assignment. The preferred leader is upgraded first and downgraded last.
 const REPLICAS: [i32; 3] = [1, 2, 0];
@@ -27,6 +28,7 @@ struct Fixture<'a> {
     cluster: Cluster,
     earlier: &'a BrokerKind,
     current: &'a BrokerKind,
+    // RENAME open open_transaction
     open: Option<Transactor>,
 }
 
@@ -100,7 +102,6 @@ fn supports_transactions(release: &BrokerKind) -> Result<bool, Failure> {
 }
 
 impl Fixture<'_> {
-    /// Restarts a broker with the given release.
     fn restart_as(&mut self, id: i32, kind: &BrokerKind) -> Result<(), Failure> {
         let node = self.cluster.node(id)?;
         node.stop()?;

@@ -15,6 +15,7 @@ use crate::{Failure, target};
 const BROKER: i32 = 0;
 /// The SASL authentication provider. Without it the servers accept every client, and no client is
 /// recognized as a znode's creator.
+// RENAME PROVIDER AUTH_PROVIDER
 const PROVIDER: &str =
     "authProvider.sasl=org.apache.zookeeper.server.auth.SASLAuthenticationProvider";
 const USER: &str = "kafka";
@@ -69,6 +70,7 @@ struct Fixture<'a> {
 }
 
 impl<'a> Fixture<'a> {
+    // RENAME begin start_cluster
     fn begin(kind: &BrokerKind, shell: &'a Java, jaas: &'a JaasFiles) -> Result<Self, Failure> {
         let mut layout = Layout::in_zookeeper(1, 1).with_setting("zookeeper.set.acl=true");
         layout.zookeeper_options = ServerOptions {
@@ -170,6 +172,7 @@ pub(super) fn run(ours: &BrokerKind, shell: &Java) -> Result<Vec<Outcome>, Failu
 }
 
 impl Fixture<'_> {
+    // RENAME compare compare_acls
     fn compare(&mut self, theirs: &BTreeMap<String, String>) -> Result<(), Failure> {
         let ours = self.acls()?;
         let mut problems = String::new();

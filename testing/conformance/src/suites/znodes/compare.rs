@@ -50,7 +50,6 @@ impl std::fmt::Display for Difference {
 }
 
 impl Difference {
-    /// Returns whether the rule allows this difference.
     #[must_use]
     pub fn is_allowed_by(&self, rule: &IntendedDifference) -> bool {
         let (path, pattern) = (self.path.split('/'), rule.path.split('/'));
@@ -175,6 +174,7 @@ mod tests {
             .collect()
     }
 
+    // RENAME reported difference_lines
     fn reported(kafka: &Tree, ours: &Tree) -> Vec<String> {
         let all = differences(kafka, ours);
         all.iter().map(ToString::to_string).collect()

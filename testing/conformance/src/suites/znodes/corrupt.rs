@@ -12,9 +12,13 @@ use crate::tools::{Java, Tree};
 
 const TIMEOUT: Duration = Duration::from_secs(60);
 const BROKER: i32 = 0;
+// RENAME TOPIC TOPIC_ZNODE
 const TOPIC: &str = "/brokers/topics/orders";
+// RENAME STATE STATE_ZNODE
 const STATE: &str = "/brokers/topics/orders/partitions/0/state";
+// RENAME EPOCH EPOCH_ZNODE
 const EPOCH: &str = "/controller_epoch";
+// RENAME CLUSTER_ID CLUSTER_ID_ZNODE
 const CLUSTER_ID: &str = "/cluster/id";
 /// Znodes that every election changes.
 const ELECTION_ZNODES: [&str; 3] = ["/controller", EPOCH, "/highwater/commit"];
@@ -93,6 +97,7 @@ const MALFORMED_CONTENT: [Corruption; 16] = [
     corrupt(EPOCH, "many", r#""many" is not an epoch"#),
 ];
 
+// RENAME REMOVED DELETED_ZNODES
 const REMOVED: [Corruption; 3] = [removed(STATE), removed("/highwater/commit"), removed(EPOCH)];
 
 const UNKNOWN_VERSIONS: [Corruption; 5] = [
@@ -131,7 +136,6 @@ struct Fixture<'a> {
     next_epoch: i32,
 }
 
-/// Tests each kind of corruption.
 pub(super) fn run(ours: &BrokerKind, shell: &Java) -> Result<Vec<Outcome>, Failure> {
     let cluster = Cluster::start(ours, &Layout::in_zookeeper(1, 1))?;
     cluster
@@ -176,6 +180,7 @@ impl Fixture<'_> {
         self.shell.run_shell(&connect, &commands).map(drop)
     }
 
+    // RENAME tree read_tree
     fn tree(&mut self) -> Result<Tree, Failure> {
         let connect = self.cluster.zookeeper()?.connect();
         until(TIMEOUT, "the tree can be shown", || {
@@ -188,6 +193,7 @@ impl Fixture<'_> {
     }
 
     /// Waits for a log line after byte offset `after` that contains every string in `parts`.
+    // RENAME until_logged wait_for_log_line
     fn until_logged(&mut self, after: usize, parts: &[&str]) -> Result<(), Failure> {
         let condition = format!("the log says {parts:?}");
         until(TIMEOUT, &condition, || {

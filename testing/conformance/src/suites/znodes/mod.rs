@@ -22,7 +22,6 @@ const TIMEOUT: Duration = Duration::from_secs(60);
 /// first.
 const KILLED_BROKER: i32 = 2;
 
-/// Intentional differences from Kafka's znodes.
 pub const INTENDED_DIFFERENCES: [IntendedDifference; 5] = [
     IntendedDifference {
         step: "",
@@ -90,6 +89,7 @@ const STEPS: [Step; 6] = [
 ];
 
 impl<'a> Fixture<'a> {
+    // RENAME begin start_cluster
     fn begin(kind: &BrokerKind, shell: &'a Java) -> Result<Self, Failure> {
         let mut cluster = Cluster::prepare(kind, &Layout::in_zookeeper(3, 1))?;
         for id in cluster.brokers() {
@@ -103,6 +103,7 @@ impl<'a> Fixture<'a> {
         Ok(Self { shell, cluster })
     }
 
+    // RENAME tree read_tree
     fn tree(&mut self) -> Result<Tree, Failure> {
         let connect = self.cluster.zookeeper()?.connect();
         until(TIMEOUT, "the tree can be shown", || {
@@ -111,6 +112,7 @@ impl<'a> Fixture<'a> {
     }
 
     /// Waits until a znode's data contains every string in `expected`.
+    // RENAME until_znode_contains wait_for_znode_data
     fn until_znode_contains(&mut self, path: &str, expected: &[&str]) -> Result<(), Failure> {
         let connect = self.cluster.zookeeper()?.connect();
         let mut last = String::new();
@@ -143,6 +145,7 @@ fn change_topics(fixture: &mut Fixture<'_>) -> Result<(), Failure> {
 
 impl Fixture<'_> {
     /// Waits until `child` is no longer listed under `path`.
+    // RENAME until_gone wait_until_deleted
     fn until_gone(&mut self, path: &str, child: &str) -> Result<(), Failure> {
         let connect = self.cluster.zookeeper()?.connect();
         until(TIMEOUT, "a znode is gone", || {
@@ -225,7 +228,6 @@ pub enum Part {
     Tls,
 }
 
-/// Runs one part of the suite.
 pub fn run(part: Part, ours: &BrokerKind, kafka: &Java) -> Result<Vec<Outcome>, Failure> {
     match part {
         Part::Trees => compare_trees(ours, kafka),

@@ -171,6 +171,7 @@ impl Fixture<'_> {
         ensemble.start_killed()
     }
 
+    // RENAME trust set_truststore
     fn trust(&mut self, name: &str) -> Result<(), Failure> {
         let setting = path_setting(TRUSTSTORE_SETTING, &self.certificates.path(name));
         self.cluster.node(BROKER)?.append_setting(&setting)

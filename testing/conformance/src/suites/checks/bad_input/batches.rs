@@ -17,14 +17,17 @@ use crate::clients::wire::Connection;
 use crate::harness::brokers::Broker;
 
 const TOPIC: &str = "bad-input";
+// RENAME COMPACTED COMPACTED_TOPIC
 const COMPACTED: &str = "bad-input-compacted";
 /// A Produce version with topic names, per-record errors and flexible encoding.
+// RENAME VERSION PRODUCE_VERSION
 const VERSION: i16 = 9;
 /// A Produce version without per-record errors or flexible encoding.
 const OLD_VERSION: i16 = 3;
 
 /// Destination and parameters of a produce request.
 #[derive(Clone)]
+// RENAME Target ProduceTarget
 struct Target {
     topic: &'static str,
     partition: i32,
@@ -158,6 +161,7 @@ fn uncompressed_batch() -> BatchBuilder {
 }
 
 /// Returns the batch with the bytes at `at` replaced and the CRC recomputed.
+// RENAME patched patch_batch
 fn patched(batch: &Bytes, at: usize, with: &[u8]) -> Bytes {
     let mut bytes = batch.to_vec();
     bytes[at..at + with.len()].copy_from_slice(with);
@@ -180,6 +184,7 @@ fn with_body(codec: Compression, body: &[u8]) -> Bytes {
     with_valid_crc(bytes)
 }
 
+// RENAME Case ProduceCase
 type Case = (String, Target, Option<Bytes>);
 
 fn cases() -> Vec<Case> {
@@ -471,7 +476,6 @@ fn request_cases() -> Vec<Case> {
 pub(super) const CANARY_TOPIC: &str = "bad-input-witness";
 const CANARY_BATCHES: usize = 20;
 
-/// Creates and fills the canary topic.
 pub(super) fn write_canary(broker: &Broker) -> Result<(), Failure> {
     let bootstrap = &broker.bootstrap();
     let topic = CreatableTopic {

@@ -17,7 +17,7 @@ use crate::harness::brokers::Broker;
 const CLIENTS: usize = 40;
 /// Number of unrelated files that the broker may open during the check.
 const SPARE_FILES: usize = 5;
-/// `max_wait_ms` of each fetch request.
+// RENAME WAIT_MS FETCH_MAX_WAIT_MS
 const WAIT_MS: i32 = 600_000;
 /// Time within which the broker must close the sockets.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(10);

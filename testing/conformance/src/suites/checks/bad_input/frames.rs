@@ -21,6 +21,7 @@ pub(super) fn run_cases(bootstrap: &str) -> Responses {
     cases.iter().map(run_case).collect()
 }
 
+// RENAME framed with_length_prefix
 fn framed(body: &[u8]) -> Vec<u8> {
     let mut bytes = u32::try_from(body.len())
         .unwrap_or(0)
@@ -31,6 +32,7 @@ fn framed(body: &[u8]) -> Vec<u8> {
 }
 
 /// Returns a frame with a version 1 request header and `body`.
+// RENAME request request_frame
 fn request(key: i16, version: i16, body: &[u8]) -> Vec<u8> {
     let mut bytes = key.to_be_bytes().to_vec();
     bytes.extend_from_slice(&version.to_be_bytes());

@@ -21,7 +21,7 @@ use super::batches;
 const EXCLUDED_API: ApiKey = ApiKey::UnregisterBroker;
 /// Number of corrupted requests per API key and version.
 const REQUESTS_PER_VERSION: usize = 200;
-/// Maximum growth of the broker's resident memory.
+// RENAME GROWTH_KIB_MAX MAX_MEMORY_GROWTH_KIB
 const GROWTH_KIB_MAX: u64 = 64 << 10;
 /// Response timeout. The client abandons a request that the broker delays, and reconnects.
 const RESPONSE_TIMEOUT: Duration = Duration::from_millis(20);
@@ -81,6 +81,7 @@ pub(super) fn run(broker: &mut Broker) -> Result<(), Failure> {
 }
 
 /// Request bodies by message name and version.
+// RENAME Seeds SeedCorpus
 type Seeds = BTreeMap<(String, i16), Vec<Vec<u8>>>;
 
 /// Loads the seed corpus from the golden bytes written by Kafka's serializers.
@@ -145,6 +146,7 @@ fn fuzz_version(
     Ok(())
 }
 
+// RENAME framed request_frame
 fn framed(key: ApiKey, version: i16, body: &[u8]) -> Vec<u8> {
     let mut frame = vec![0; 4];
     frame.extend_from_slice(&key.code().to_be_bytes());
@@ -193,7 +195,6 @@ fn discard_response(stream: &mut TcpStream) -> bool {
     true
 }
 
-/// Returns the resident set size of a process, in KiB.
 fn resident_kib(process: u32) -> Result<u64, Failure> {
     let path = format!("/proc/{process}/status");
     let status = fs::read_to_string(&path).map_err(|_| "the broker is gone".to_owned())?;

@@ -75,6 +75,7 @@ fn update_golden(responses: &Responses, is_multi_broker: bool) -> Result<(), Fai
     fs::write(golden_path(name), lines).map_err(|error| error.to_string())
 }
 
+// RENAME compare compare_with_golden
 fn compare(broker: &Broker) -> Result<Vec<Outcome>, Failure> {
     let mut responses = frames::run_cases(&broker.bootstrap());
     responses.extend(batches::run_cases(broker)?);

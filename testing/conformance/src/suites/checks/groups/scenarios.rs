@@ -130,6 +130,7 @@ pub(super) fn missing_groups(fixture: &mut Fixture) -> Result<(), Failure> {
 }
 
 /// Commits and fetches offsets of groups without members.
+// RENAME offsets offsets_without_members
 pub(super) fn offsets(fixture: &mut Fixture) -> Result<(), Failure> {
     let (topic, none) = (Some(fixture.topic_id), None);
     let large = "x".repeat(5000);
@@ -487,6 +488,7 @@ pub(super) fn rebalance(fixture: &mut Fixture) -> Result<(), Failure> {
 }
 
 /// Lists and deletes the groups left by the earlier scenarios.
+// RENAME deletion list_and_delete_groups
 pub(super) fn deletion(fixture: &mut Fixture) -> Result<(), Failure> {
     for version in 0..=5 {
         let mut list = fixture

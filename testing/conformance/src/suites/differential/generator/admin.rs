@@ -178,7 +178,6 @@ pub(super) fn request(random: &mut Random) -> RequestSpec {
     }
 }
 
-/// Returns a read-only request.
 pub(super) fn read_only_request(random: &mut Random) -> RequestSpec {
     match random.below(10) {
         0..4 => RequestSpec::Metadata {

@@ -85,7 +85,6 @@ pub(super) fn request(random: &mut Random) -> GroupRequest {
     }
 }
 
-/// Returns a read-only request.
 pub(super) fn read_only_request(random: &mut Random) -> GroupRequest {
     match random.below(6) {
         0 => GroupRequest::FindCoordinator(random_groups(random)),

@@ -21,12 +21,12 @@ use super::spec::{
     TimestampSpec, TransactionRequest,
 };
 
-/// Minimum number of steps in a sequence.
 const MIN_STEPS: usize = 40;
 const CLIENTS: usize = 3;
 
 /// Returns the sequence for `seed`. Multi-broker topologies get explicit replica assignments and
 /// requests about replicas.
+// RENAME sequence generate_sequence
 pub(crate) fn sequence(seed: u64, topology: Topology) -> Vec<Step> {
     let mut random = Random::new(seed);
     let mut steps: Vec<Step> = (0..TOPICS)
@@ -92,6 +92,7 @@ fn alternating_topology(seed: u64) -> Topology {
 }
 
 /// Returns a step in which a random client sends the request to a random broker.
+// RENAME send random_send_step
 fn send(random: &mut Random, topology: Topology, spec: RequestSpec) -> Step {
     let client = u8::try_from(random.below(CLIENTS)).unwrap_or(0);
     let spec = adapt_to_topology(random, topology, spec);

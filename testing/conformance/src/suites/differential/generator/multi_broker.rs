@@ -43,6 +43,7 @@ pub(super) fn adapt(random: &mut Random, spec: RequestSpec) -> RequestSpec {
 }
 
 /// Picks one to three brokers. Rarely, the list is empty or has a duplicate or unknown broker.
+// RENAME replicas random_replicas
 fn replicas(random: &mut Random) -> Vec<i32> {
     let first = random.below(BROKERS);
     let count = random.choose_mostly(&[1, 2, 3, 3], &[4, 0]);

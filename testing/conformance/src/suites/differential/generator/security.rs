@@ -59,12 +59,14 @@ fn run_scoped_name(random: &mut Random) -> Name {
     Name::RunScoped(u8::try_from(random.below(2)).unwrap_or(0))
 }
 
+// RENAME user random_user
 fn user(random: &mut Random) -> Name {
     let scoped = run_scoped_name(random);
     random.choose_mostly(&[scoped], &[Name::Literal("nobody"), Name::Literal("")])
 }
 
 /// Picks one or two distinct users.
+// RENAME users random_users
 fn users(random: &mut Random) -> Vec<Name> {
     match random.percent(30) {
         true => vec![Name::RunScoped(0), Name::RunScoped(1)],
@@ -74,6 +76,7 @@ fn users(random: &mut Random) -> Vec<Name> {
 
 /// Returns one or two ACLs. An invalid ACL is sent alone, because Kafka rejects the whole request.
 fn acls_to_create(random: &mut Random) -> Vec<Acl> {
+    // RENAME SPECIAL INVALID_CODES
     const SPECIAL: [i8; 3] = [0, ANY, 99];
     let acls: Vec<Acl> = (0..=random.below(2)).map(|_| acl(random)).collect();
     let is_invalid = |acl: &&Acl| {
@@ -92,6 +95,7 @@ fn acls_to_create(random: &mut Random) -> Vec<Acl> {
     }
 }
 
+// RENAME acl random_acl
 fn acl(random: &mut Random) -> Acl {
     const CLUSTER: i8 = 4;
     let kind = random.choose_mostly(&[2, 2, 3, CLUSTER, 5, 6, 7], &[0, ANY, 99]);
@@ -139,10 +143,12 @@ fn random_acl_filter(random: &mut Random) -> Acl {
     }
 }
 
+// RENAME mechanism random_mechanism
 fn mechanism(random: &mut Random) -> i8 {
     random.choose_mostly(&[1, 2], &[0, 3, 99])
 }
 
+// RENAME credential random_credential
 fn credential(random: &mut Random) -> Credential {
     Credential {
         user: user(random),
@@ -153,6 +159,7 @@ fn credential(random: &mut Random) -> Credential {
 }
 
 /// Picks a quota entity. User and client ID can be combined, but an IP address must stand alone.
+// RENAME entity random_entity
 fn entity(random: &mut Random) -> Entity {
     let name = |random: &mut Random| {
         let scoped = run_scoped_name(random);
@@ -177,6 +184,7 @@ fn entity(random: &mut Random) -> Entity {
     }
 }
 
+// RENAME quota random_quota
 fn quota(random: &mut Random, entity: &Entity) -> Quota {
     let (key, good, bad) = match entity.first() {
         Some(("ip", _)) if !random.percent(10) => (
@@ -194,6 +202,7 @@ fn quota(random: &mut Random, entity: &Entity) -> Quota {
 }
 
 fn describe_quotas(random: &mut Random) -> SecurityRequest {
+    // RENAME EXACT MATCH_EXACT
     const EXACT: i8 = 0;
     let types = random.choose_mostly(
         &[

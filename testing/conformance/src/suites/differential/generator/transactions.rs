@@ -3,15 +3,17 @@
 use super::{Random, random_partition, random_partitions};
 use crate::suites::differential::spec::{ProducerRef, TransactionRequest};
 
-/// Number of transactional IDs.
+// RENAME IDS TRANSACTIONAL_ID_COUNT
 const IDS: usize = 2;
 /// Transaction timeouts that the coordinator must reject.
 const INVALID_TIMEOUTS: [i32; 3] = [0, -1, i32::MAX];
 
+// RENAME id random_id
 fn id(random: &mut Random) -> u8 {
     u8::try_from(random.below(IDS)).unwrap_or(0)
 }
 
+// RENAME producer random_producer
 fn producer(random: &mut Random, id: u8) -> ProducerRef {
     ProducerRef {
         id,
@@ -19,7 +21,6 @@ fn producer(random: &mut Random, id: u8) -> ProducerRef {
     }
 }
 
-/// A request version and the request.
 type VersionedRequest = (i16, TransactionRequest);
 
 /// Returns the requests of a complete transaction.
@@ -77,6 +78,7 @@ pub(super) fn transaction(random: &mut Random) -> Vec<VersionedRequest> {
     steps
 }
 
+// RENAME init init_request
 fn init(random: &mut Random, id: u8) -> VersionedRequest {
     let init = TransactionRequest::Init {
         producer: producer(random, id),
@@ -117,7 +119,6 @@ pub(super) fn request(random: &mut Random) -> VersionedRequest {
     }
 }
 
-/// Returns a read-only request.
 pub(super) fn read_only_request(random: &mut Random) -> VersionedRequest {
     match random.below(3) {
         0 => (

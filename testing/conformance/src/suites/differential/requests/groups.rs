@@ -26,7 +26,6 @@ use crate::suites::differential::spec::{GroupRequest, Join, MemberRef, Partition
 
 /// Rebalance timeout: how long the coordinator waits for members to rejoin.
 const REBALANCE_TIMEOUT_MS: i32 = 60_000;
-/// Protocol type of consumer groups.
 const CONSUMER_PROTOCOL: StrBytes = StrBytes::from_static_str("consumer");
 
 pub(super) fn request(spec: &GroupRequest, version: i16, context: &RunContext) -> RequestKind {
@@ -102,6 +101,7 @@ fn instance_id(member_ref: MemberRef) -> Option<StrBytes> {
     member_ref.is_static().then(name)
 }
 
+// RENAME leave leave_request
 fn leave(members: &[MemberRef], version: i16, context: &RunContext) -> RequestKind {
     let group = members.first().map_or(0, |member_ref| member_ref.group);
     let id = |member_ref: MemberRef| StrBytes::from_string(context.member(member_ref).id);
@@ -123,6 +123,7 @@ fn leave(members: &[MemberRef], version: i16, context: &RunContext) -> RequestKi
     })
 }
 
+// RENAME commit commit_request
 fn commit(spec: &GroupRequest, version: i16, context: &RunContext) -> RequestKind {
     let GroupRequest::Commit {
         member: member_ref,

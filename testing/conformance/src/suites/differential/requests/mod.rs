@@ -115,6 +115,7 @@ pub(crate) fn request(
 }
 
 /// Groups items by topic number.
+// RENAME by_topic group_by_topic
 fn by_topic<T: Clone>(
     items: &[T],
     partition_of: impl Fn(&T) -> PartitionRef,

@@ -95,6 +95,7 @@ pub(super) fn request(spec: &SecurityRequest, context: &RunContext) -> RequestKi
     }
 }
 
+// RENAME user user_name
 fn user(name: Name, context: &RunContext) -> StrBytes {
     match name {
         Name::RunScoped(number) => context.user(number),
@@ -102,6 +103,7 @@ fn user(name: Name, context: &RunContext) -> StrBytes {
     }
 }
 
+// RENAME principal principal_name
 fn principal(name: Name, context: &RunContext) -> StrBytes {
     match name {
         Name::RunScoped(number) => StrBytes::from_string(format!("User:{}", context.user(number))),
@@ -109,6 +111,7 @@ fn principal(name: Name, context: &RunContext) -> StrBytes {
     }
 }
 
+// RENAME resource resource_name
 fn resource(name: Name, context: &RunContext) -> StrBytes {
     match name {
         Name::RunScoped(number) => context.topic(number),
@@ -116,6 +119,7 @@ fn resource(name: Name, context: &RunContext) -> StrBytes {
     }
 }
 
+// RENAME acls acl_request
 fn acls(spec: &SecurityRequest, context: &RunContext) -> RequestKind {
     let resolve_names = |binding: &Acl| {
         (

@@ -27,8 +27,10 @@ use crate::suites::differential::context::RunContext;
 use crate::suites::differential::spec::{PartitionRef, RequestSpec};
 
 /// First DeleteTopics version that accepts topic IDs.
+// RENAME DELETE_BY_ID DELETE_BY_ID_VERSION
 const DELETE_BY_ID: i16 = 6;
 /// First Metadata version that accepts topic IDs.
+// RENAME DESCRIBE_BY_ID METADATA_BY_ID_VERSION
 const DESCRIBE_BY_ID: i16 = 12;
 
 pub(super) fn create(spec: &RequestSpec, context: &RunContext) -> RequestKind {
@@ -161,6 +163,7 @@ pub(super) fn list_reassignments(
     )
 }
 
+// RENAME elect elect_leaders
 pub(super) fn elect(
     partitions: Option<&[PartitionRef]>,
     unclean: bool,

@@ -233,6 +233,7 @@ fn commit_offsets(
     )
 }
 
+// RENAME write produce_request
 fn write(
     producer_ref: ProducerRef,
     partition_ref: PartitionRef,

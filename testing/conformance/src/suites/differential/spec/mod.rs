@@ -67,7 +67,6 @@ pub(crate) enum Session {
     End,
 }
 
-/// A partition to fetch.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct FetchSpec {
     pub(crate) partition: PartitionRef,
@@ -97,7 +96,6 @@ pub(crate) struct ConfigChange {
     pub(crate) value: Option<&'static str>,
 }
 
-/// A config name and value.
 pub(crate) type ConfigEntry = (&'static str, Option<&'static str>);
 
 /// A request, independent of version and cluster.
@@ -258,6 +256,7 @@ impl RequestSpec {
     /// Returns whether this is a max-timestamp ListOffsets request for one of the given partitions.
     #[must_use]
     pub(crate) fn queries_max_timestamp(&self, partitions: &BTreeSet<PartitionRef>) -> bool {
+        // RENAME NEWEST MAX_TIMESTAMP
         const NEWEST: TimestampSpec = TimestampSpec::Special(-3);
         match self {
             Self::ListOffsets {
@@ -323,7 +322,6 @@ impl RequestSpec {
     }
 }
 
-/// One step of a sequence.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Step {
     /// A client sends a request.
@@ -337,7 +335,6 @@ pub(crate) enum Step {
         version: i16,
         spec: RequestSpec,
     },
-    /// A member joins its group.
     Join(Join),
     /// Writes a compacted topic from this seed, waits for the cleaner and reads the result.
     Compact(u64),
@@ -415,7 +412,9 @@ impl Corruption {
     /// Corrupts a frame that starts with the request header: API key, version, correlation ID and
     /// client ID.
     pub(crate) fn apply(self, frame: &mut Vec<u8>) {
+        // RENAME VERSION VERSION_RANGE
         const VERSION: std::ops::Range<usize> = 2..4;
+        // RENAME BODY BODY_START
         const BODY: usize = 8 + 2 + "differential".len();
         match self {
             Self::Version(version) => {

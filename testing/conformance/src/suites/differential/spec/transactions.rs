@@ -7,7 +7,7 @@ use super::PartitionRef;
 /// The transactional producer that sends a request.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct ProducerRef {
-    /// The number of the transactional id.
+    /// Index of the transactional ID within the run.
     pub(crate) id: u8,
     /// Delta added to the producer's current epoch, usually 0.
     pub(crate) epoch_delta: i16,
@@ -22,7 +22,6 @@ pub(crate) enum TransactionRequest {
         bump_epoch: bool,
         timeout_ms: i32,
     },
-    /// Adds partitions to the transaction.
     AddPartitions(ProducerRef, Vec<PartitionRef>),
     /// Adds the offsets of a group to the transaction.
     AddOffsets(ProducerRef, u8),
@@ -30,7 +29,6 @@ pub(crate) enum TransactionRequest {
     CommitOffsets(ProducerRef, u8, Vec<(PartitionRef, i64)>),
     /// Produces a record in the transaction, with this delta added to the next sequence number.
     Write(ProducerRef, PartitionRef, i32),
-    /// Commits or aborts the transaction.
     End {
         producer: ProducerRef,
         commit: bool,

@@ -164,6 +164,7 @@ fn add_backlog_and_consumers(
     size: usize,
 ) -> Result<(), Failure> {
     /// Processing time per record, which makes the consumers the bottleneck.
+    // RENAME RECORD_US PROCESSING_TIME_US
     const RECORD_US: &str = "2500";
     let bootstrap = cluster.bootstrap();
     let kcat = context.kcat(&bootstrap, &["sticky.partitioning.linger.ms=0"])?;

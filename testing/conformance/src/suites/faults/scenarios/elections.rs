@@ -34,10 +34,13 @@ pub(super) fn cases() -> Vec<Case> {
     ]
 }
 
+// RENAME FIRST FIRST_RECORDS
 const FIRST: Records = records("first-", 50);
+// RENAME SECOND SECOND_RECORDS
 const SECOND: Records = records("second-", 50);
 
-/// Returns a cluster in which only broker 2 runs. It has [`FIRST`] but lacks [`SECOND`].
+/// Returns a cluster in which only broker 2 runs. That broker has [`FIRST_RECORDS`] but lacks
+/// [`SECOND_RECORDS`].
 fn cluster_with_stale_replica(
     context: &Context<'_>,
     unclean_election: &str,

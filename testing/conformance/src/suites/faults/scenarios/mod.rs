@@ -73,6 +73,7 @@ impl Records {
     }
 }
 
+// RENAME values record_values
 fn values(batches: &[Records]) -> Vec<String> {
     let values =
         |batch: Records| (0..batch.count).map(move |index| format!("{}{index}", batch.prefix));
@@ -145,6 +146,7 @@ fn three_brokers() -> Layout {
 
 impl Context<'_> {
     /// Returns `sabotaged` in a sabotaged run and `normal` otherwise.
+    // RENAME choose unless_sabotaged
     fn choose<T>(&self, normal: T, sabotaged: T) -> T {
         if self.sabotaged { sabotaged } else { normal }
     }

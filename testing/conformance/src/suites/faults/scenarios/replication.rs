@@ -47,6 +47,7 @@ pub(super) fn cases() -> Vec<Case> {
     ]
 }
 
+// RENAME BEFORE INITIAL_RECORDS
 const BEFORE: Records = records("before-", 100);
 
 fn even_placement(context: &Context<'_>) -> Result<String, Failure> {
@@ -164,6 +165,7 @@ fn partitioned_leader(context: &Context<'_>) -> Result<String, Failure> {
     ))
 }
 
+// RENAME acks acks_durability
 fn acks(context: &Context<'_>) -> Result<String, Failure> {
     // The paused followers must still be unfenced and in the ISR when the leader dies.
     let layout = three_brokers()

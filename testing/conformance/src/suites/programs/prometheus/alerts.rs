@@ -102,6 +102,7 @@ fn create_topics(cluster: &Cluster) -> Result<(), Failure> {
 }
 
 /// Waits until exactly these alerts fire.
+// RENAME until_firing wait_for_alerts
 fn until_firing(server: &Server<'_>, expected: &[&str]) -> Result<(), Failure> {
     let expected: BTreeSet<&str> = expected.iter().copied().collect();
     let query = format!("ALERTS{{alertstate=\"firing\",alertname!=\"{IGNORED_ALERT}\"}}");
@@ -128,6 +129,7 @@ fn alert_names(rules: &str) -> impl Iterator<Item = &str> {
     lines.filter_map(|line| line.trim_start().strip_prefix("- alert: "))
 }
 
+// RENAME write write_file
 fn write(path: &Path, text: &str) -> Result<(), Failure> {
     std::fs::write(path, text).map_err(|error| format!("{}: {error}", path.display()))
 }

@@ -101,6 +101,7 @@ fn is_id(word: &str) -> bool {
 }
 
 /// Returns whether `word` looks like `2026-11-23T10:20:30.123Z`.
+// RENAME is_time is_timestamp
 fn is_time(word: &str) -> bool {
     let is_part = |byte: u8| byte.is_ascii_digit() || matches!(byte, b'-' | b':' | b'.' | b'T');
     let digits = word.strip_suffix('Z').unwrap_or_default();
@@ -111,6 +112,7 @@ fn is_time(word: &str) -> bool {
 mod tests {
     use super::*;
 
+    // RENAME SHOWN MANUAL_OUTPUT
     const SHOWN: &str = "cluster lpTzuLcCRCXc2Jj9pUTZEQ: 1 topic\n\nBROKER  SINCE\n1       \
                          2026-11-23T10:20:30.123Z\n";
 

@@ -21,6 +21,7 @@ const WRAPPER_SCRIPT: &str = "#!/bin/sh\ncase \" $* \" in\n\
      *) exec \"$MANUAL_PROGRAM\" -b \"$MANUAL_BROKERS\" \"$@\" ;;\nesac\n";
 
 /// The Kafka scripts that pages use, with their main classes.
+// RENAME SCRIPTS KAFKA_SCRIPTS
 const SCRIPTS: [(&str, &str); 3] = [
     ("kafka-cluster.sh", "org.apache.kafka.tools.ClusterTool"),
     ("kafka-features.sh", "org.apache.kafka.tools.FeatureCommand"),
@@ -35,6 +36,7 @@ pub(super) struct Fixture {
     /// Servers started by the page's own commands, with their node IDs.
     servers: Vec<(String, BackgroundProcess)>,
     /// Pairs of an address or path in the page and its local equivalent.
+    // RENAME names substitutions
     names: Vec<(String, String)>,
     brokers: String,
 }

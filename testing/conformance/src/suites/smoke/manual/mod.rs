@@ -86,7 +86,7 @@ pub fn check(kind: &BrokerKind, options: &Options) -> Result<Vec<Outcome>, Failu
     Ok(outcomes)
 }
 
-/// Writes the actual output into the page if requested, and fails on the remaining mistakes.
+/// Writes the actual output into the page if requested, and fails on the remaining errors.
 fn update_or_report(
     path: &Path,
     name: &str,
@@ -124,7 +124,6 @@ fn pages() -> Result<Vec<PathBuf>, Failure> {
     Ok(pages)
 }
 
-/// An error in an example.
 #[derive(Debug)]
 struct ExampleError {
     line: usize,
@@ -143,15 +142,15 @@ impl ExampleError {
     }
 }
 
-/// The result of running a page.
 #[derive(Debug)]
 struct PageResult {
+    // RENAME mistakes example_errors
     mistakes: Vec<ExampleError>,
     /// Number of examples that were skipped because they need Java.
     skipped: usize,
 }
 
-/// Runs all examples of a page, continuing after mistakes.
+/// Runs all examples of a page, continuing after errors.
 fn run(
     kind: &BrokerKind,
     name: &str,
@@ -207,7 +206,7 @@ fn run(
     Ok(page_result)
 }
 
-/// Returns a mistake for each metric name or prefix that is not in `docs/METRICS.md`.
+/// Returns an error for each metric name or prefix that is not in `docs/METRICS.md`.
 fn unknown_metrics(page: &str) -> Result<Vec<ExampleError>, Failure> {
     let reference = root().join("docs/METRICS.md");
     let documented = std::fs::read_to_string(&reference)

@@ -44,6 +44,7 @@ pub(super) struct ExpectedOutput {
 /// A fenced code block.
 struct Block<'a> {
     /// Zero-based number of the first line inside the fence.
+    // RENAME first first_line
     first: usize,
     indent: usize,
     language: &'a str,
@@ -53,11 +54,11 @@ struct Block<'a> {
 /// Directives from the comments before a block.
 #[derive(Default)]
 struct Directives {
+    // RENAME code exit_code
     code: i32,
     is_not_run: bool,
 }
 
-/// Parses a page into steps.
 pub(super) fn parse_steps(page: &str) -> Vec<Step> {
     let lines: Vec<&str> = page.lines().collect();
     let mut steps = Vec::new();

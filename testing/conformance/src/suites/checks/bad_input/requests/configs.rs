@@ -189,6 +189,7 @@ fn incremental_alter_cases(recorder: &mut Recorder) -> Result<(), Failure> {
     Ok(())
 }
 
+// RENAME incremental_resources incremental_resource_cases
 fn incremental_resources(recorder: &mut Recorder) -> Result<(), Failure> {
     let good = || vec![config_op("retention.ms", 0, Some("1000"))];
     let broker = || vec![config_op("log.retention.ms", 0, Some("1000"))];

@@ -38,8 +38,9 @@ const METADATA_TIMEOUT: std::time::Duration = std::time::Duration::from_secs(20)
 /// A topic that is never created.
 const MISSING_TOPIC: &str = "bad-requests-missing";
 /// Timestamp of the first record. The second is 10 ms later, the third 5 ms later than the first.
+// RENAME FIRST_TIME_MS FIRST_TIMESTAMP_MS
 const FIRST_TIME_MS: i64 = 1_600_000_000_000;
-/// A topic ID that does not exist.
+// RENAME MISSING_ID MISSING_TOPIC_ID
 const MISSING_ID: protocol::Uuid =
     protocol::Uuid::from_u128(0x1234_5678_0000_0000_9999_0000_0000_0001);
 
@@ -178,7 +179,6 @@ impl Recorder {
         })
     }
 
-    /// Returns the broker's log directory.
     fn log_directory(&mut self) -> Result<Text, Failure> {
         let all = DescribeLogDirsRequest { topics: None };
         let reported = self.connection.call(4, &all)?;

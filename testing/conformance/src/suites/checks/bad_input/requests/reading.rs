@@ -123,6 +123,7 @@ fn fetch_cases(recorder: &mut Recorder) -> Result<(), Failure> {
     Ok(())
 }
 
+// RENAME fetch_limits fetch_limit_cases
 fn fetch_limits(recorder: &mut Recorder) -> Result<(), Failure> {
     let id = recorder.topic_id;
     let good = || fetch_request(TOPIC, id, partition(0, 0));
@@ -195,6 +196,7 @@ fn strip_records(response: &mut protocol::messages::fetch::FetchResponse) {
     }
 }
 
+// RENAME fetch_sessions fetch_session_cases
 fn fetch_sessions(recorder: &mut Recorder) -> Result<(), Failure> {
     let id = recorder.topic_id;
     let cases = [

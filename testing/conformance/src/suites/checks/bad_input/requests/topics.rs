@@ -49,6 +49,7 @@ fn validate_request(topics: Vec<CreatableTopic>) -> CreateTopicsRequest {
     }
 }
 
+// RENAME create create_cases
 fn create(recorder: &mut Recorder) -> Result<(), Failure> {
     let long = "x".repeat(250);
     for name in [
@@ -142,8 +143,10 @@ fn create_with_settings(recorder: &mut Recorder) -> Result<(), Failure> {
 }
 
 /// Case name, partition count, replication factor, and the replicas of each partition.
+// RENAME AssignedCase AssignmentCase
 type AssignedCase = (&'static str, i32, i16, &'static [(i32, &'static [i32])]);
 
+// RENAME create_assigned assignment_cases
 fn create_assigned(recorder: &mut Recorder) -> Result<(), Failure> {
     let assigned = |name: &str, partitions: i32, replicas: i16, lists: &[(i32, &[i32])]| {
         let assignments = lists
@@ -179,6 +182,7 @@ fn create_assigned(recorder: &mut Recorder) -> Result<(), Failure> {
     Ok(())
 }
 
+// RENAME delete delete_cases
 fn delete(recorder: &mut Recorder) -> Result<(), Failure> {
     let entry = |name: Option<&str>, topic_id| DeleteTopicState {
         name: name.map(text),
@@ -287,6 +291,7 @@ fn create_partitions(recorder: &mut Recorder) -> Result<(), Failure> {
     Ok(())
 }
 
+// RENAME metadata metadata_cases
 fn metadata(recorder: &mut Recorder) -> Result<(), Failure> {
     let entry = |name: Option<&str>, topic_id| MetadataRequestTopic {
         name: name.map(text),
@@ -376,6 +381,7 @@ fn authorized_operations(recorder: &mut Recorder) -> Result<(), Failure> {
     Ok(())
 }
 
+// RENAME describe describe_cases
 fn describe(recorder: &mut Recorder) -> Result<(), Failure> {
     let cursor = |topic: &str, partition_index| {
         let topic_name = text(topic);
