@@ -23,6 +23,7 @@ pub struct CombinedNode {
     controller: Arc<Controller>,
     /// The active controller that was last reported to the broker. No other lock is acquired while
     /// this mutex is held.
+    // RENAME reported reported_controller
     reported: Mutex<(ControllerEpoch, Option<BrokerId>)>,
 }
 
@@ -114,6 +115,7 @@ const WARNINGS_MAX: usize = 20;
 
 /// Describes each topic setting that Kafka 3 accepted but is now out of range, with the value that
 /// applies instead.
+// RENAME describe_corrections describe_corrected_settings
 fn describe_corrections(image: &Image) -> Vec<String> {
     let mut corrections = Vec::new();
     for topic in image.topics().iter() {
@@ -129,6 +131,7 @@ fn describe_corrections(image: &Image) -> Vec<String> {
     corrections
 }
 
+// RENAME warn_of_corrections warn_of_corrected_settings
 fn warn_of_corrections(image: &Image) {
     let corrections = describe_corrections(image);
     for correction in corrections.iter().take(WARNINGS_MAX) {

@@ -137,7 +137,6 @@ impl Directories {
         Some(path.join(&entry.name))
     }
 
-    /// Returns the directory that holds the metadata log.
     pub(crate) fn metadata_directory(&self) -> Result<&LogDirectory, LogError> {
         match &self.separate_metadata_dir {
             Some(separate_dir) => Ok(separate_dir),

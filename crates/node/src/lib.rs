@@ -35,7 +35,6 @@ pub struct NodeEnvironment {
     pub entropy: Arc<dyn Entropy>,
     /// The clock for latency measurements.
     pub clock: Arc<dyn Clock>,
-    /// The startup time.
     pub now: Now,
     /// The source of OAuth signing keys.
     pub key_servers: Arc<dyn KeyServers>,

@@ -124,7 +124,6 @@ pub(crate) fn make_controller(
     })
 }
 
-/// Returns the node's advertised listeners.
 fn advertised_endpoints(config: &BrokerConfig) -> Vec<metadata::Endpoint> {
     let endpoint = |listener: &Listener| metadata::Endpoint {
         name: listener.name.as_str().into(),

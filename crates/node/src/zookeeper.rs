@@ -11,6 +11,7 @@ use settings::ZookeeperConfig;
 /// Minimum timeout for the first connection, long enough for ZooKeeper servers that start at the
 /// same time as the node. With default settings it expires before the broker's registration
 /// timeout, so that the operator gets an error that mentions ZooKeeper.
+// RENAME FIRST_CONNECTION_MIN FIRST_CONNECT_TIMEOUT_MIN
 const FIRST_CONNECTION_MIN: Duration = Duration::from_secs(50);
 
 /// Returns the client settings for the servers in `zookeeper.connect`. Used by nodes and by

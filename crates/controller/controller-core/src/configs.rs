@@ -43,7 +43,6 @@ impl ConfigOperation {
     }
 }
 
-/// Options of a request to alter configurations.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct AlterOptions {
     /// Validate the request without writing any records.
@@ -59,21 +58,15 @@ pub struct ConfigAlteration<Operation> {
     pub keys: Vec<(String, Operation)>,
 }
 
-/// The reason why a resource's configuration change was rejected.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum AlterConfigError {
     UnknownTopic(String),
-    /// The resource type is not configurable.
     UnsupportedResource(ConfigResource),
-    /// The broker resource's name is not a valid broker ID.
     NotABrokerId(String),
-    /// The request lists the resource more than once.
     DuplicateResource,
-    /// The request lists this key more than once for the resource.
     DuplicateKey(String),
     /// The request has a null value for these keys.
     NullValue(String),
-    /// The key is unknown or its value is invalid.
     Invalid(ConfigError),
     /// An append or subtract operation targets a key that is not a list.
     NotAList(String),

@@ -36,7 +36,6 @@ impl<T> Decision<T> {
         }
     }
 
-    /// Creates a decision without records.
     pub fn no_change(outcome: T) -> Self {
         Self::atomic(Vec::new(), outcome)
     }

@@ -15,14 +15,12 @@ use crate::policy::Cluster;
 /// `User` principal.
 const USER_PRINCIPAL_TYPE: &str = "User";
 
-/// A request to create a delegation token.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct NewDelegationToken {
     /// Token ID. It must be unpredictable.
     pub id: String,
     /// The principal that the token authenticates as.
     pub owner: Principal,
-    /// The principal that sent the request.
     pub requester: Principal,
     /// Principals other than the owner that may renew the token.
     pub renewers: Vec<Principal>,
@@ -30,7 +28,6 @@ pub struct NewDelegationToken {
     pub lifetime_ms: i64,
 }
 
-/// The reason why a delegation token request was rejected.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum DelegationTokenError {
     /// This node has no `delegation.token.secret.key`.

@@ -122,7 +122,6 @@ pub enum UpgradeType {
     UnsafeDowngrade,
 }
 
-/// A requested change to one feature's level.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct FeatureUpdate {
     /// Feature name, not yet validated.
@@ -132,7 +131,6 @@ pub struct FeatureUpdate {
     pub upgrade_type: UpgradeType,
 }
 
-/// The reason why a feature update was rejected.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum UpdateFeaturesError {
     /// A node does not support the level.
@@ -161,7 +159,6 @@ pub enum UpdateFeaturesError {
         needs: MetadataVersion,
     },
     Negative(String, i16),
-    /// The request lists a feature more than once.
     DuplicateFeature(String),
 }
 

@@ -76,7 +76,6 @@ impl<'a> Cluster<'a> {
         value.map(|value| &**value)
     }
 
-    /// Returns the topic's effective settings.
     pub(crate) fn topic_policy(&self, topic: &Topic) -> TopicPolicy {
         let name = topic.name.as_str();
         let min = self

@@ -16,13 +16,11 @@ pub struct ProducerIdBlock {
     pub count: i32,
 }
 
-/// The reason why a block could not be allocated.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum AllocateProducerIdsError {
     /// The broker is not registered with the request's epoch.
     #[error("{0}")]
     StaleBrokerEpoch(StaleBrokerEpoch),
-    /// The producer ID space is exhausted.
     #[error(
         "Exhausted all producerIds as the next block's end producerId has exceeded the int64 type \
          limit: the next would be {0}."

@@ -29,10 +29,8 @@ pub struct SaltedPassword {
     pub iterations: i32,
 }
 
-/// The reason why a credential change was rejected.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum AlterScramError {
-    /// The request lists the user more than once.
     #[error("A user credential cannot be altered twice in the same request")]
     DuplicateUser,
     /// The `metadata.version` does not support SCRAM.

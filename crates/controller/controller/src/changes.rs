@@ -47,6 +47,7 @@ impl PendingChanges {
 
 /// Returns `None` for bookkeeping records. The match has no wildcard, so a new record type must be
 /// classified here.
+// RENAME describe describe_record
 fn describe(record: &Record, before: &Image, after: &Image) -> Option<Change> {
     let security = before.security_and_quotas();
     Some(match record {

@@ -91,6 +91,7 @@ impl StoreDriver {
 
     /// Decides the queued jobs and commits their records, unless a commit is in flight. Returns the
     /// follow-ups of the jobs that completed without a commit.
+    // RENAME drive process_queue
     pub(crate) fn drive(
         &mut self,
         now: Now,
@@ -242,7 +243,6 @@ impl StoreDriver {
         }
     }
 
-    /// Rejects all queued jobs with `error`.
     pub(crate) fn reject_all(&mut self, error: ErrorCode, effects: &mut Effects) {
         for queued in mem::take(&mut self.queue) {
             let reply = queued.job.error_reply(error);

@@ -42,7 +42,6 @@ pub(crate) struct DecisionContext<'a> {
     /// The committed metadata plus all earlier decisions.
     pub(crate) image: &'a Image,
     pub(crate) settings: &'a ClusterSettings,
-    /// This node's configuration.
     pub(crate) node: Option<&'a BrokerConfig>,
     /// Offset that the decision's first record will get.
     pub(crate) next_offset: Offset,
@@ -50,14 +49,14 @@ pub(crate) struct DecisionContext<'a> {
     pub(crate) recoveries: &'a Recoveries,
     /// `None` if authorization is disabled.
     pub(crate) authorizer: Option<Authorizer<'a>>,
-    /// The requester's permissions.
     pub(crate) access: Access<'a>,
     /// The controller mutation quota. `None` if it does not apply.
     pub(crate) mutations: Option<&'a MutationQuota>,
     pub(crate) principal: &'a Principal,
     /// Whether a broker forwarded the request in an envelope.
     pub(crate) is_forwarded: bool,
-    /// Needed for stores that track broker sessions themselves.
+    /// The metadata store. Decisions query it if it tracks broker sessions itself, as ZooKeeper
+    /// does.
     pub(crate) store: &'a dyn Store,
     pub(crate) entropy: &'a dyn Entropy,
     pub(crate) now: Now,
@@ -193,7 +192,6 @@ impl QuotaClient {
 }
 
 impl JobResult {
-    /// Creates a result without a response.
     pub(crate) fn without_reply(records: Vec<Record>, after: FollowUp) -> Self {
         Self {
             records,
@@ -221,7 +219,6 @@ pub(crate) trait Job: Send + Debug {
     fn error_reply(&self, error: ErrorCode) -> Option<Reply>;
 }
 
-/// The result of deciding a request.
 pub(crate) struct Outcome<R> {
     pub(crate) records: Vec<Record>,
     pub(crate) response: R,
@@ -242,7 +239,6 @@ impl<R> Outcome<R> {
     }
 }
 
-/// The permission that a request requires.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum RequiredPermission {
     /// A single operation on the cluster resource.

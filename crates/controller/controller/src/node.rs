@@ -19,7 +19,7 @@ use crate::state::{State, registration};
 #[derive(Debug)]
 pub struct Controller {
     state: Mutex<State>,
-    /// A leaf lock, acquired while holding `state`.
+    /// Acquired while holding `state`. No other lock is acquired while this one is held.
     limits: Mutex<ConnectionLimits>,
 }
 
@@ -156,9 +156,9 @@ impl Controller {
         self.lock().is_inter_broker_listener(listener)
     }
 
-    /// Returns whether a call was made by the controller rather than by a broker that shares its
-    /// listeners. Calls made by the store are not covered: with such a store, the controller never
-    /// shares listeners.
+    /// Returns whether the outbound call was made by the controller rather than by a broker that
+    /// shares its listeners. The store's own calls are not recognized, because a controller whose
+    /// store makes calls never shares listeners.
     #[must_use]
     pub fn owns_call(call: CallId) -> bool {
         call >= CallId(registration::FIRST_CALL)
@@ -181,7 +181,6 @@ impl Controller {
         }
     }
 
-    /// Writes the controller metrics.
     pub fn expose(&self, text: &mut metrics::Exposition) {
         self.lock().expose(text);
     }
@@ -192,7 +191,6 @@ impl Controller {
         self.lock().image().position()
     }
 
-    /// Returns the current metadata image.
     #[must_use]
     pub fn image(&self) -> metadata::Image {
         self.lock().image().clone()

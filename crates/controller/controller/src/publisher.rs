@@ -12,6 +12,7 @@ use types::{BrokerId, Instant, Offset};
 use crate::reply::ReplyTo;
 
 /// Maximum number of parked fetches. Further fetches get an immediate empty response.
+// RENAME PARKED_MAX PARKED_FETCHES_MAX
 const PARKED_MAX: usize = 10_000;
 
 #[derive(Clone, Debug)]
@@ -85,6 +86,7 @@ impl Publisher {
         self.parked.is_empty()
     }
 
+    // RENAME disconnected on_disconnect
     pub(crate) fn disconnected(&mut self, connection: ConnectionId) {
         self.parked
             .retain(|request, _| request.connection != connection);

@@ -32,9 +32,10 @@ const DISCONNECT_RETRIES_MAX: u32 = 10;
 const CLOSED_RETRY_BACKOFF: Duration = Duration::from_millis(5);
 /// Delay between an inconclusive round and the next.
 const ROUND_BACKOFF: Duration = Duration::from_millis(100);
-/// Maximum number of rounds. An inconclusive one can take as long as `PROBE_TIMEOUT`.
+/// Maximum number of probe rounds per broker. An inconclusive round can last `PROBE_TIMEOUT`.
 const ROUNDS_MAX: u32 = 10;
 /// First call ID for probes, far above the store's IDs, which start at zero.
+// RENAME FIRST_CALL FIRST_CALL_ID
 const FIRST_CALL: u64 = 1 << 62;
 
 #[derive(Clone, Debug)]

@@ -55,6 +55,7 @@ impl ReplyTo {
 
     /// Throttles the client by the response's throttle time. For forwarded requests the broker does
     /// this instead.
+    // RENAME throttled throttled_reply
     fn throttled(&self, mut frame: Frame) -> Reply {
         match raise_throttle_time(&mut frame, self.api, self.version, 0) {
             ..1 => Reply::Now(frame),
@@ -65,6 +66,7 @@ impl ReplyTo {
         }
     }
 
+    // RENAME wrap wrap_in_envelope
     fn wrap(&self, frame: Frame, error: ErrorCode) -> Reply {
         let Some(envelope) = self.envelope else {
             return self.throttled(frame);

@@ -106,6 +106,7 @@ mod tests {
         frames.filter_map(Result::ok).collect()
     }
 
+    // RENAME fetch fetch_request
     fn fetch(topics: &[Uuid]) -> FetchRequest {
         let topic = |&topic_id: &Uuid| FetchTopic {
             topic_id,

@@ -31,6 +31,7 @@ pub(crate) struct Session {
     is_suspected: bool,
     /// When the broker first reported that its metadata fetches fail.
     metadata_stalled_since: Option<Instant>,
+    /// Whether the broker allows an ELR member to take over its leaderships if it is unreachable.
     yields_to_elr: bool,
     /// The heartbeat interval that the broker reported, or else the measured one. Zero if unknown.
     interval: Duration,
@@ -45,8 +46,8 @@ pub(crate) struct Session {
     shutdown_offset: Option<Offset>,
     /// Whether a fencing job is pending.
     is_fencing_pending: bool,
-    /// Whether the session has expired and the resignation check is still pending. This controller
-    /// may resign so that one that can reach the broker takes over.
+    /// Whether the session has expired and the controller has yet to decide whether to resign, so
+    /// that a controller that can reach the broker takes over.
     has_expired: bool,
     /// Whether the process is believed to have exited: its shutdown was approved, or its endpoint
     /// refused a connection.
@@ -132,6 +133,7 @@ impl BrokerSessions {
     }
 
     /// Discards all sessions and gives every unfenced broker a full new one.
+    // RENAME begin reset_sessions
     pub(crate) fn begin(&mut self, image: &Image, now: Instant) {
         self.sessions.clear();
         self.fence_not_before = now;
@@ -141,11 +143,13 @@ impl BrokerSessions {
         }
     }
 
+    // RENAME end clear
     pub(crate) fn end(&mut self) {
         self.sessions.clear();
     }
 
     /// Renews a broker's session when its heartbeat arrives.
+    // RENAME touch renew
     pub(crate) fn touch(
         &mut self,
         broker: BrokerId,
@@ -200,7 +204,6 @@ impl BrokerSessions {
         }
     }
 
-    /// Replaces the report of `broker`.
     pub(crate) fn set_report(&mut self, broker: BrokerId, report: BrokerReport, now: Instant) {
         let Some(session) = self.sessions.get_mut(&broker) else {
             return;
@@ -266,6 +269,7 @@ impl BrokerSessions {
     }
 
     /// Handles a closed connection. Returns the broker whose last heartbeat used it.
+    // RENAME disconnected on_disconnect
     pub(crate) fn disconnected(&mut self, connection: ConnectionId) -> Option<BrokerId> {
         let mut sessions = self.sessions.iter_mut();
         let (broker, session) =
@@ -310,7 +314,6 @@ impl BrokerSessions {
         }
     }
 
-    /// Records that a broker was told that it may shut down.
     pub(crate) fn on_shutdown_approved(&mut self, broker: BrokerId) {
         if let Some(session) = self.sessions.get_mut(&broker) {
             session.has_ended = true;

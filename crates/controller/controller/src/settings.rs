@@ -19,7 +19,6 @@ pub struct ControllerSettings {
     pub voters: BTreeMap<BrokerId, Endpoint>,
     /// Name of the controller listener, such as `CONTROLLER`.
     pub listener_name: Arc<str>,
-    /// Security protocol of the controller listener.
     pub listener_protocol: SecurityProtocol,
     /// The cluster ID from this node's `meta.properties`.
     pub cluster_id: Option<String>,
@@ -118,6 +117,7 @@ impl ControllerSettings {
     }
 }
 
+// RENAME first_half first_eight_bytes
 fn first_half(id: IncarnationId) -> [u8; 8] {
     let mut half = [0; 8];
     half.copy_from_slice(&id.0[..8]);
@@ -127,7 +127,6 @@ fn first_half(id: IncarnationId) -> [u8; 8] {
 /// An error that prevents a controller from starting.
 #[derive(Debug, thiserror::Error)]
 pub enum ControllerError {
-    /// The metadata store cannot be opened.
     #[error("{0}")]
     Store(EmbeddedError),
     /// The stored metadata is inconsistent.

@@ -42,6 +42,7 @@ struct Fixture {
     now: Now,
     out: Vec<Output>,
     replies: BTreeMap<u64, Bytes>,
+    // RENAME sent requests_sent
     sent: u64,
     /// Holds the directory lock.
     _directory: LogDirectory,

@@ -13,7 +13,6 @@ use crate::CommittedBatch;
 /// writers may.
 const DECOMPRESSED_BYTES_MAX: u64 = 64 << 20;
 
-/// The error returned when a metadata batch cannot be decoded.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 #[error("{0}")]
 pub struct BatchDecodeError(String);

@@ -39,6 +39,7 @@ struct SharedState {
     faults: MemoryFaults,
     random: u64,
     log: Vec<CommittedBatch>,
+    // RENAME end end_offset
     end: Offset,
     epoch: ControllerEpoch,
     leader: Option<BrokerId>,
@@ -52,10 +53,10 @@ struct Member {
     events: VecDeque<(Instant, StoreEvent)>,
     /// Number of log batches already queued for this member.
     batches_sent: usize,
-    /// Time of the last poll.
     polled_at: Instant,
     /// End offset of the batches delivered so far. The member serves fetches only up to this
     /// offset.
+    // RENAME end delivered_offset
     end: Offset,
 }
 
@@ -218,6 +219,7 @@ impl Memory {
         }
     }
 
+    // RENAME deliver deliver_events
     fn deliver(&self, now: Instant, effects: &mut Effects) {
         let mut shared = self.lock();
         shared.queue_new_batches(now, self.member);

@@ -71,7 +71,6 @@ pub enum StoreEvent {
         epoch: ControllerEpoch,
         records: Vec<Record>,
     },
-    /// A newly committed batch.
     Batch(CommittedBatch),
     /// The epoch or its active controller has changed. `leader` is `None` if unknown.
     LeaderChanged {

@@ -143,6 +143,7 @@ impl Quorum {
         }
     }
 
+    // RENAME vote_failed on_vote_failed
     pub(crate) fn vote_failed(&mut self, now: Instant, voter: BrokerId, failure: Failure) {
         if let Role::Prospective(election) | Role::Candidate(election) = &mut self.role {
             election.has_timed_out |= failure == Failure::TimedOut;
@@ -154,6 +155,7 @@ impl Quorum {
 
     /// Handles a voter of an older release that does not support pre-votes. It counts as granting,
     /// which is safe because pre-votes only avoid needless elections.
+    // RENAME pre_vote_unsupported on_pre_vote_unsupported
     pub(crate) fn pre_vote_unsupported(
         &mut self,
         now: Instant,

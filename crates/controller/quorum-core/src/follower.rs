@@ -40,6 +40,7 @@ pub(crate) struct Follower {
 }
 
 #[derive(Clone, Copy, Debug)]
+// RENAME Download SnapshotDownload
 struct Download {
     snapshot: LogPosition,
     position: u64,
@@ -249,6 +250,7 @@ impl Quorum {
         }
     }
 
+    // RENAME fetch_failed on_fetch_failed
     pub(crate) fn fetch_failed(
         &mut self,
         now: Instant,

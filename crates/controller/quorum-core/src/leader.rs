@@ -36,6 +36,7 @@ struct Progress {
     /// The replica's position counts towards commits only once it reaches this offset. A voter that
     /// fetches with an empty log may have lost records, so it must first reach the leader's log end
     /// offset at the time of that fetch.
+    // RENAME counts_from min_counted_offset
     counts_from: Offset,
     /// Time of the last fetch, or of the election if there has been none.
     last_contact: Instant,

@@ -18,7 +18,6 @@ pub enum Request {
     FetchSnapshot(SnapshotRequest),
 }
 
-/// The response to a [`Request`].
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Response {
     Vote(VoteResponse),
@@ -56,7 +55,6 @@ pub struct VoteRequest {
     pub pre_vote: bool,
 }
 
-/// The response to a [`VoteRequest`].
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct VoteResponse {
     /// The voter's epoch.
@@ -114,7 +112,6 @@ pub struct QuorumEpochResponse {
     pub epoch: LeaderEpoch,
     /// The leader of that epoch, if known.
     pub leader: Option<BrokerId>,
-    /// `None` on success.
     pub error: Option<QuorumError>,
 }
 
@@ -125,7 +122,6 @@ pub struct FetchRequest {
     pub cluster_id: Option<String>,
     /// `None` for a reader without a node ID.
     pub replica: Option<BrokerId>,
-    /// The sender's current epoch.
     pub leader_epoch: LeaderEpoch,
     /// The end of the sender's log.
     pub log_end: LogPosition,
@@ -154,7 +150,6 @@ pub struct FetchResponse {
     pub epoch: LeaderEpoch,
     /// The leader of that epoch, if known.
     pub leader: Option<BrokerId>,
-    /// `None` on success.
     pub error: Option<QuorumError>,
     /// The leader's high watermark, or `None` if it is not known yet.
     pub high_watermark: Option<Offset>,
@@ -171,7 +166,6 @@ pub struct SnapshotRequest {
     /// `None` if the sender does not know the cluster ID.
     pub cluster_id: Option<String>,
     pub replica: BrokerId,
-    /// The sender's current epoch.
     pub leader_epoch: LeaderEpoch,
     pub snapshot: LogPosition,
     /// Byte position to read from.
@@ -185,7 +179,6 @@ pub struct SnapshotChunk {
     pub epoch: LeaderEpoch,
     /// The leader of that epoch, if known.
     pub leader: Option<BrokerId>,
-    /// `None` on success.
     pub error: Option<QuorumError>,
     /// Length of the whole snapshot in bytes.
     pub size: u64,

@@ -23,7 +23,6 @@ pub(crate) const RANK_STAGGER: Duration = Duration::from_millis(50);
 /// exhaust the epochs.
 pub(crate) const EPOCH_MAX: LeaderEpoch = LeaderEpoch(i32::MAX / 2);
 
-/// A member's current role.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum State {
     /// A voter that knows no leader.
@@ -174,7 +173,6 @@ impl Quorum {
         quorum
     }
 
-    /// Returns the member's current role.
     #[must_use]
     pub fn state(&self) -> State {
         match &self.role {
@@ -339,7 +337,6 @@ impl Quorum {
         self.in_flight.get(&tag).map(|(voter, _)| *voter)
     }
 
-    /// Handles the response to a request.
     pub fn on_response(
         &mut self,
         now: Instant,

@@ -8,7 +8,6 @@ use types::{BrokerId, LeaderEpoch};
 /// The voter set and timeouts of a quorum.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct QuorumSettings {
-    /// This node's ID.
     pub node: BrokerId,
     /// All voters. A node outside this set is an observer.
     pub voters: BTreeSet<BrokerId>,

@@ -92,7 +92,6 @@ impl Quorum {
         });
     }
 
-    /// Becomes a follower of `leader`.
     pub(crate) fn become_follower(
         &mut self,
         now: Instant,

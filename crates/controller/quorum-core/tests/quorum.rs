@@ -20,6 +20,7 @@ fn ms(ms: u64) -> Duration {
     Duration::from_millis(ms)
 }
 
+// RENAME bootstrapped bootstrapped_quorum
 fn bootstrapped(voters: i32, seed: u64) -> Simulation {
     let mut simulation = Simulation::new(voters, seed);
     simulation.start_all();
@@ -439,7 +440,6 @@ fn single_voter_survives_random_faults() {
     }
 }
 
-/// A log with a single flushed record.
 struct SingleRecordLog;
 
 impl LogView for SingleRecordLog {

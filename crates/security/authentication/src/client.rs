@@ -3,7 +3,6 @@
 use crate::scram::ScramClient;
 use crate::{Mechanism, Secret, oauth, plain};
 
-/// The credentials that a client authenticates with.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Credentials {
     pub mechanism: Mechanism,
@@ -67,7 +66,6 @@ impl SaslClient {
         self.mechanism
     }
 
-    /// Returns the client's initial message.
     #[must_use]
     pub fn initial_response(&self) -> Vec<u8> {
         match &self.state {

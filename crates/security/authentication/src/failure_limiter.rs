@@ -23,6 +23,7 @@ struct State {
     window_end: Instant,
     lines: u32,
     lines_by_host: BTreeMap<Arc<str>, u32>,
+    // RENAME suppressed suppressed_count
     suppressed: u64,
 }
 

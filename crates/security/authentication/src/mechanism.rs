@@ -4,7 +4,6 @@ use std::fmt;
 
 use crate::scram::Hash;
 
-/// A SASL mechanism.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Mechanism {
     /// A user name and password in clear text (RFC 4616).
@@ -16,7 +15,6 @@ pub enum Mechanism {
 }
 
 impl Mechanism {
-    /// All supported mechanisms.
     pub const ALL: [Self; 4] = [
         Self::Plain,
         Self::Scram(Hash::Sha256),

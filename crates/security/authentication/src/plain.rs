@@ -67,6 +67,7 @@ mod tests {
     use super::*;
     use crate::{Hash, Mechanism, SaslServer, ScramKeys};
 
+    // RENAME Alice SingleUserStore
     struct Alice;
 
     impl CredentialStore for Alice {

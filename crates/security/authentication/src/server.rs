@@ -38,7 +38,6 @@ pub struct Authenticated {
     pub token_id: Option<String>,
 }
 
-/// The reason for a failed authentication.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct AuthenticationFailure {
     /// The error message for the client. `None` for the generic "invalid credentials".
@@ -63,7 +62,6 @@ impl AuthenticationFailure {
         }
     }
 
-    /// Adds the user name that the client sent.
     pub(crate) fn with_user(self, user: &str) -> Self {
         Self {
             user: Some(user.to_owned()),
@@ -79,7 +77,6 @@ pub enum Step {
     Continue(Vec<u8>),
     /// The client is authenticated. Send this final message.
     Done(Vec<u8>, Authenticated),
-    /// Authentication has failed.
     Failed(AuthenticationFailure),
 }
 
@@ -116,7 +113,6 @@ impl SaslServer {
         }
     }
 
-    /// Handles a client message.
     pub fn evaluate_response(&mut self, message: &[u8], users: &dyn CredentialStore) -> Step {
         let step = match &mut self.0 {
             State::Plain => plain::authenticate(message, users),

@@ -6,7 +6,6 @@ use crate::authorizer::Authorizer;
 use crate::requester::{CheckedRequest, Requester};
 use crate::resource::{Operation, Resource, ResourceType};
 
-/// The authorizer denied an operation.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Denied;
 
@@ -15,6 +14,7 @@ pub struct Denied;
 pub struct Access<'a> {
     entries: &'a AccessControl,
     /// `None` if the requester needs no permissions.
+    // RENAME checked check_context
     checked: Option<(Authorizer<'a>, &'a CheckedRequest)>,
 }
 

@@ -16,9 +16,7 @@ const VALUE_BYTES_MAX: usize = 1_024;
 pub struct AuditLine<'a> {
     /// The event type, such as `denied`.
     pub event: &'static str,
-    /// The client that caused the event.
     pub client: &'a Client,
-    /// Additional named fields.
     pub fields: &'a [(&'static str, &'a dyn Display)],
 }
 

@@ -26,7 +26,6 @@ pub struct Authorizer<'a> {
     allow_if_no_entry: bool,
 }
 
-/// The result of an authorization check.
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub struct Decision<'a> {
     pub is_allowed: bool,

@@ -15,7 +15,6 @@ pub const DELETED_ACLS_MAX: usize = 10_000;
 /// First `metadata.version` level that allows address ranges as hosts.
 const RANGES_LEVEL: i16 = 32;
 
-/// The reason why an ACL cannot be created.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum CreateAclError {
     /// The resource type is not valid in an ACL.
@@ -90,7 +89,6 @@ pub fn decide_create_acls(
     (records, results)
 }
 
-/// Returns all fields except the ID.
 fn fields_without_id(entry: &AccessControlEntryRecord) -> (i8, i8, i8, i8, &str, &str, &str) {
     (
         entry.resource_type,

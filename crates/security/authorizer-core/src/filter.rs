@@ -7,8 +7,10 @@ use metadata::records::AccessControlEntryRecord;
 use crate::resource::{Operation, PatternType, Permission, ResourceType};
 
 /// Kafka's code for `ANY` in filters.
+// RENAME ANY ANY_CODE
 const ANY: i8 = 1;
 /// Kafka's code for the pattern type `MATCH`.
+// RENAME MATCH MATCH_CODE
 const MATCH: i8 = 2;
 
 /// A filter contains an unknown code.

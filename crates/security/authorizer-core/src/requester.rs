@@ -25,7 +25,6 @@ pub struct Origin {
 }
 
 impl Origin {
-    /// Creates the origin of a request that `principal` sent from `host`.
     #[must_use]
     pub fn new(principal: &Arc<Principal>, host: &Arc<str>, request: &'static str) -> Self {
         let client = Client {

@@ -18,6 +18,7 @@ fn super_users() -> BTreeSet<Principal> {
 struct Rng(u64);
 
 impl Rng {
+    // RENAME below next_below
     fn below(&mut self, sides: usize) -> usize {
         self.0 = self
             .0
@@ -34,6 +35,7 @@ impl Rng {
 const NAMES: [&str; 9] = ["*", "a", "ab", "abc", "b", "abd", "ba", "é", "éa"];
 const PRINCIPALS: [&str; 4] = ["User:a", "User:b", "User:*", "Group:a"];
 const HOSTS: [&str; 5] = ["*", "10.0.0.1", "10.0.0.0/8", "10.0.0.2", "::1"];
+// RENAME TYPES RESOURCE_TYPES
 const TYPES: [ResourceType; 2] = [ResourceType::Topic, ResourceType::Group];
 
 fn entry(rng: &mut Rng, id: u128) -> AccessControlEntryRecord {
@@ -160,6 +162,7 @@ fn indexed_authorizer_agrees_with_linear_scan() {
     }
 }
 
+// RENAME rule acl_record
 fn rule(principal: &str, operation: Operation, permission: Permission, name: &str) -> Record {
     AccessControlEntryRecord {
         id: Uuid([u8::try_from(name.len()).expect("short") + operation.number() as u8; 16]),

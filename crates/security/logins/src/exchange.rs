@@ -29,6 +29,7 @@ pub(crate) struct SaslExchange {
     /// sent raw.
     is_wrapped: bool,
     /// The previous principal and mechanism, during re-authentication.
+    // RENAME previous previous_login
     previous: Option<(Arc<Principal>, &'static str)>,
 }
 
@@ -96,7 +97,6 @@ impl SaslExchange {
         (reply, Some(exchange))
     }
 
-    /// Handles the client's next message.
     pub(crate) fn handle_message(&mut self, context: &AuthContext<'_>, request: Bytes) -> Reply {
         if !self.is_wrapped {
             return self.handle_raw_message(context, &request);
@@ -154,6 +154,7 @@ impl SaslExchange {
     }
 
     /// Evaluates a message, and reports a rejection as soon as it is decided.
+    // RENAME step evaluate_and_report
     fn step(&mut self, context: &AuthContext<'_>, message: &[u8]) -> Step {
         let is_reported = self.exchange.pending_failure().is_some();
         let step = self.evaluate(context, message);

@@ -12,7 +12,6 @@ use crate::report::LoginReport;
 /// Maximum length of the reason in a report, in bytes.
 const REASON_BYTES_MAX: usize = 768;
 
-/// A failed authentication.
 pub(crate) struct Failure {
     pub(crate) from: ConnectionInfo,
     pub(crate) mechanism: String,
@@ -71,6 +70,7 @@ impl FailureReporter {
     }
 
     /// Schedules a tick for the end of the window if failures were suppressed.
+    // RENAME schedule schedule_tick
     pub(crate) fn schedule(&self, out: &mut Vec<Output>) {
         out.extend(self.limiter.summary_due().map(Output::WakeAt));
     }

@@ -72,7 +72,6 @@ pub struct SaslGuard {
 }
 
 impl SaslGuard {
-    /// Wraps `node`.
     #[must_use]
     pub fn new(
         node: Arc<dyn Node>,
@@ -131,6 +130,7 @@ impl SaslGuard {
 
     /// Checks a provisional authentication against the current metadata. Returns a reply that
     /// closes the connection if the credential has changed.
+    // RENAME verify verify_provisional_login
     fn verify(
         &self,
         now: Now,
@@ -151,6 +151,7 @@ impl SaslGuard {
     }
 
     /// Handles a request that was deferred until the node was ready or had caught up.
+    // RENAME resume resume_request
     fn resume(&self, now: Now, (from, id, request): HeldRequest, out: &mut Vec<Output>) {
         let reply = match self.admit(now, &from, id, request) {
             Ok(request) => self.node.handle(now, &from, id, request, out),

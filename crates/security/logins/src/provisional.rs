@@ -94,6 +94,7 @@ pub(crate) struct ProvisionalLogins {
     is_caught_up: AtomicBool,
     connections: Mutex<BTreeMap<ConnectionId, Connection>>,
     /// False if the node was already caught up at startup. Requests then skip the lock.
+    // RENAME is_used is_enabled
     is_used: bool,
 }
 
@@ -144,6 +145,7 @@ impl ProvisionalLogins {
     }
 
     /// Marks the controller as caught up, and returns the held requests with their credentials.
+    // RENAME release release_held_requests
     pub(crate) fn release(&self) -> Vec<(ProvisionalLogin, HeldRequest)> {
         let mut connections = self.lock();
         self.is_caught_up.store(true, Ordering::Release);

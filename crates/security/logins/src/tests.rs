@@ -156,7 +156,6 @@ struct Fixture {
     now: Now,
 }
 
-/// The result of sending a request.
 #[derive(Debug, PartialEq)]
 enum Outcome {
     Response(Bytes),
@@ -298,6 +297,7 @@ impl Fixture {
     }
 }
 
+// RENAME encoded encode_request_frame
 fn encoded<R: Request>(version: i16, request: &R) -> Bytes {
     let frame = encode_request(version, 7, Some("test"), request).expect("a request");
     frame.into_bytes().expect("in memory")

@@ -23,7 +23,6 @@ pub struct QuotaAlteration {
     pub values: Vec<(Arc<str>, Option<f64>)>,
 }
 
-/// The reason why an entity's quotas cannot be changed.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum AlterQuotaError {
     /// The request names the entity twice. The first change is still applied.
@@ -159,6 +158,7 @@ fn check_value(key: &Arc<str>, value: f64, is_for_addresses: bool) -> Result<(),
     }
 }
 
+// RENAME record quota_record
 fn record(entity: &QuotaEntity, key: &Arc<str>, value: Option<f64>) -> Record {
     let entity = entity.iter().map(|(kind, name)| EntityData {
         entity_type: (&**kind).into(),

@@ -17,9 +17,7 @@ const CLEANUP_INTERVAL: Duration = Duration::from_secs(10);
 pub struct ConnectionLimits {
     /// Limit for all listeners together, except a dedicated inter-broker listener.
     pub all: Option<f64>,
-    /// Limits per listener.
     pub listeners: BTreeMap<String, f64>,
-    /// Limits per IP address.
     pub addresses: AddressLimits,
 }
 
@@ -28,6 +26,7 @@ pub struct ConnectionLimits {
 pub struct ConnectionQuota {
     windows: Windows,
     limits: ConnectionLimits,
+    // RENAME all total_rate
     all: Rate,
     listeners: BTreeMap<String, Rate>,
     addresses: BTreeMap<IpAddr, Rate>,

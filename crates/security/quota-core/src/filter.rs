@@ -17,7 +17,6 @@ pub enum EntityMatch {
     Any,
 }
 
-/// The reason why a filter is invalid.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum QuotaFilterError {
     #[error("A component of the filter has no entity type.")]
@@ -46,7 +45,6 @@ pub struct QuotaFilter {
 }
 
 impl QuotaFilter {
-    /// Creates a filter without components.
     #[must_use]
     pub fn new(strict: bool) -> Self {
         Self {

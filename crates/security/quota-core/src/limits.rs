@@ -28,6 +28,7 @@ pub struct Limit<'a> {
 
 /// Values by name, with a default for all other names.
 #[derive(Clone, PartialEq, Debug)]
+// RENAME ByName NameMap
 struct ByName<T> {
     names: BTreeMap<Arc<str>, T>,
     default: Option<T>,
@@ -96,7 +97,6 @@ impl ClientLimits {
         limits
     }
 
-    /// Returns whether no quota is configured.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         *self == Self::default()
@@ -135,7 +135,6 @@ impl ClientLimits {
 /// Maximum number of new connections per second from each IP address.
 #[derive(Clone, PartialEq, Debug, Default)]
 pub struct AddressLimits {
-    /// Limits of specific addresses.
     pub addresses: BTreeMap<IpAddr, f64>,
     /// The limit for every address that is not in `addresses`. `None` means unlimited.
     pub default: Option<f64>,

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use types::Instant;
 
-/// Minimum duration that a rate is measured over.
+// RENAME TIME_MIN MEASUREMENT_PERIOD_MIN
 const TIME_MIN: Duration = Duration::from_millis(1);
 
 /// The sampling windows of a rate.

@@ -23,7 +23,6 @@ pub struct Usage<'a> {
     pub shared_by: ClientName<'a>,
     /// The measured amount per second.
     pub rate: f64,
-    /// The current throttle time.
     pub throttle_time: Duration,
 }
 

@@ -16,7 +16,6 @@ pub struct TokenBucket {
 }
 
 impl TokenBucket {
-    /// Creates a full bucket.
     #[must_use]
     pub fn full(windows: Windows, rate: f64, now: Instant) -> Self {
         Self {

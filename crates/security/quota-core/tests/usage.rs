@@ -27,6 +27,7 @@ fn client<'a>(user: &'a str, client_id: &'a str) -> ClientName<'a> {
     ClientName { user, client_id }
 }
 
+// RENAME at at_seconds
 fn at(seconds: f64) -> Instant {
     Instant(3_600_000_000_000) + Duration::from_secs_f64(seconds)
 }

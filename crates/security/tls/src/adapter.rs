@@ -20,10 +20,12 @@ use x509_parser::prelude::X509Certificate;
 
 use crate::certificate::{self, SignedData};
 
+// RENAME VERSION VERSION_TAG
 const VERSION: Tag = Tag::ContextSpecific {
     constructed: true,
     number: TagNumber(0),
 };
+// RENAME EXTENSIONS EXTENSIONS_TAG
 const EXTENSIONS: Tag = Tag::ContextSpecific {
     constructed: true,
     number: TagNumber(3),
@@ -44,6 +46,7 @@ pub(crate) struct PeerCertificate<'a> {
     pub(crate) certificate: X509Certificate<'a>,
     pub(crate) signed: SignedData,
     /// The copy for `webpki`.
+    // RENAME adapted adapted_der
     pub(crate) adapted: CertificateDer<'static>,
     adapted_content: Vec<u8>,
 }

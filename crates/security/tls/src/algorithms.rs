@@ -20,7 +20,7 @@ use crate::certificate::SignedData;
 
 type Algorithm = &'static dyn SignatureVerificationAlgorithm;
 
-/// The key types that peers and CAs may use.
+/// The part of an error message that lists the key types that peers and CAs may use.
 const KEY_TYPES: &str = "Use RSA with 2048 to 8192 bits, EC on P-256, P-384 or P-521, or Ed25519";
 
 static P256_SHA512: Ecdsa = Ecdsa(Curve::P256, Hash::Sha512);
@@ -47,6 +47,7 @@ static ECDSA_SCHEMES: [(SignatureScheme, &[Algorithm]); 3] = [
 ];
 
 /// Returns the algorithms for certificates, and the handshake schemes in order of preference.
+// RENAME supported supported_algorithms
 pub(crate) fn supported() -> WebPkiSupportedAlgorithms {
     fn ring_algorithms() -> WebPkiSupportedAlgorithms {
         rustls::crypto::ring::default_provider().signature_verification_algorithms
@@ -61,6 +62,7 @@ pub(crate) fn supported() -> WebPkiSupportedAlgorithms {
         ];
         [ring_algorithms().all, &added].concat()
     });
+    // RENAME MAPPING SCHEME_ALGORITHMS
     static MAPPING: LazyLock<Vec<(SignatureScheme, &[Algorithm])>> = LazyLock::new(|| {
         let mut others = ring_algorithms().mapping.to_vec();
         others.retain(|(scheme, _)| ECDSA_SCHEMES.iter().all(|(ecdsa, _)| ecdsa != scheme));

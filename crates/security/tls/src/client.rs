@@ -11,7 +11,6 @@ use crate::trust::TrustStore;
 use crate::verify::ServerVerifier;
 use crate::{Identity, RevocationLists, keys};
 
-/// A client's TLS settings.
 #[derive(Debug)]
 pub struct ClientTls {
     /// The certificates that servers are verified against.

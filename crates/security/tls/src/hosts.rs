@@ -106,6 +106,7 @@ uU88V3gMI/nea2oICTmgKiqoQG9PgY5xjO3bI5OFggIhAJyVBUcx2u8iqYWaT8O+
 /l+zRb5BkMV6jA4IVZTayQyc
 -----END CERTIFICATE-----";
     /// The common name *.example, and no alternative names.
+    // RENAME WILDCARD WILDCARD_CERT
     const WILDCARD: &str = "\
 -----BEGIN CERTIFICATE-----
 MIIBKTCB0KADAgECAhQPwY8/BYofWc8DN+n2cIElyp33/TAKBggqhkjOPQQDAjAU
@@ -117,6 +118,7 @@ gD6SgT2RhKkbL804a2H2ceMiMmlalGMbAngCIQDL7EVlYLCzzJnWA7aPpslANZbB
 CjW8YSkbJ2klVJ4NkA==
 -----END CERTIFICATE-----";
     /// The common name zk1.example, and the alternative name zk2.example.
+    // RENAME ALTERNATIVE ALT_NAME_CERT
     const ALTERNATIVE: &str = "\
 -----BEGIN CERTIFICATE-----
 MIIBSjCB8KADAgECAhRJflizLaHnNn1Jyh7RJHgXSbovTDAKBggqhkjOPQQDAjAW

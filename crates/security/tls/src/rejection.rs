@@ -1,5 +1,5 @@
-//! Reasons for rejecting a certificate. Diagnosis runs after a chain is rejected and only selects
-//! the message.
+//! Reasons for rejecting a certificate. The diagnosis runs only after a chain has been rejected. It
+//! chooses the error message and never changes the decision.
 
 use std::sync::Arc;
 
@@ -94,6 +94,7 @@ pub(crate) fn check_key(certificate: &X509Certificate<'_>) -> Result<(), Rejecti
     algorithms::check_key(certificate).map_err(|problem| invalid(certificate, &problem))
 }
 
+// RENAME invalid invalid_certificate
 fn invalid(certificate: &X509Certificate<'_>, problem: &str) -> Rejection {
     Rejection::Invalid(format!("{} {problem}", quote_name(certificate.subject())))
 }

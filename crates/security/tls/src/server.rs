@@ -11,7 +11,6 @@ use crate::trust::TrustStore;
 use crate::verify::ClientVerifier;
 use crate::{Identity, RevocationLists, keys};
 
-/// A listener's TLS settings.
 #[derive(Debug)]
 pub struct ServerTls {
     pub identity: Identity,

@@ -296,6 +296,7 @@ impl ExtendedKeyUsageValidator for Role {
         reason = "its replacement cannot be constructed outside of webpki"
     )]
     fn validate(&self, purposes: KeyPurposeIdIter<'_, '_>) -> Result<(), webpki::Error> {
+        // RENAME ANY ANY_PURPOSE
         const ANY: &[u8] = &[0x55, 0x1d, 0x25, 0];
         const SERVER_AUTH: &[u8] = &[0x2b, 6, 1, 5, 5, 7, 3, 1];
         const CLIENT_AUTH: &[u8] = &[0x2b, 6, 1, 5, 5, 7, 3, 2];

@@ -11,6 +11,7 @@ use tls::{EnabledProtocols, RevocationLists};
 const NO_LIST: &str = "has no revocation list";
 const REVOKED: &str = "revokes it";
 
+// RENAME contents concatenated_files
 fn contents(names: &[&str]) -> Vec<u8> {
     names
         .iter()
@@ -18,6 +19,7 @@ fn contents(names: &[&str]) -> Vec<u8> {
         .collect()
 }
 
+// RENAME lists parse_lists
 fn lists(names: &[&str]) -> Arc<RevocationLists> {
     Arc::new(RevocationLists::parse(&contents(names)).expect("revocation lists"))
 }

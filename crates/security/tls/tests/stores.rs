@@ -9,6 +9,7 @@ use tls::{
 
 const PASSWORD: Option<&str> = Some("secret");
 
+// RENAME read read_fixture
 fn read(name: &str) -> Vec<u8> {
     let dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/data");
     std::fs::read(dir.join(name)).expect("a store")

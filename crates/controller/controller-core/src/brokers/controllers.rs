@@ -10,7 +10,6 @@ use types::{BrokerId, IncarnationId};
 use crate::decision::Decision;
 use crate::policy::Cluster;
 
-/// The contents of a ControllerRegistration request.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ControllerRegistrationRequest {
     pub id: BrokerId,
@@ -46,7 +45,6 @@ pub fn decide_register_controller(
     Decision::atomic(vec![registration.to_record().into()], ())
 }
 
-/// The reason why a controller cannot be unregistered.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum UnregisterControllerError {
     /// The controller is the active one.

@@ -19,14 +19,12 @@ pub struct DirectoryAssignment {
     pub partition: PartitionIndex,
 }
 
-/// The reason why a directory assignment was rejected.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum AssignDirectoryError {
     #[error("No topic has that id.")]
     UnknownTopic,
     #[error("The topic has no such partition.")]
     UnknownPartition,
-    /// The broker is not a replica of the partition.
     #[error("The broker is not a replica of the partition.")]
     NotAReplica,
 }

@@ -12,7 +12,6 @@ use crate::policy::Cluster;
 pub(crate) const FENCE: i8 = 1;
 pub(crate) const UNFENCE: i8 = -1;
 
-/// The result of fencing brokers.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct FenceOutcome {
     /// The newly fenced brokers.

@@ -16,7 +16,6 @@ use crate::policy::Cluster;
 /// Value of the `in_controlled_shutdown` field in `BrokerRegistrationChangeRecord`.
 const IN_CONTROLLED_SHUTDOWN: i8 = 1;
 
-/// The contents of a BrokerHeartbeat request.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Heartbeat {
     pub broker: BrokerId,
@@ -46,7 +45,6 @@ pub struct Liveness {
     pub lowest_active_offset: Offset,
 }
 
-/// A broker's lifecycle state.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum BrokerState {
     /// Registered, but not serving clients.
@@ -146,6 +144,7 @@ pub fn decide_heartbeat(
     ))
 }
 
+// RENAME state_of broker_state
 fn state_of(broker: &BrokerRegistration) -> BrokerState {
     match (broker.fenced, broker.in_controlled_shutdown) {
         (true, _) => BrokerState::Fenced,
@@ -205,7 +204,6 @@ fn append_unfence_records(
     update_affected_partitions(cluster, BrokerTransition::Unfenced(broker.id), records);
 }
 
-/// Builds a `BrokerRegistrationChangeRecord` for the broker.
 pub(super) fn registration_change(
     broker: &BrokerRegistration,
     update: impl FnOnce(&mut BrokerRegistrationChangeRecord),

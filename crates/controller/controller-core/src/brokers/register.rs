@@ -10,7 +10,6 @@ use crate::decision::Decision;
 use crate::partitions::leadership::{BrokerTransition, update_affected_partitions};
 use crate::policy::Cluster;
 
-/// The contents of a BrokerRegistration request.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct BrokerRegistrationRequest {
     pub id: BrokerId,
@@ -55,7 +54,6 @@ pub struct RegistrationContext {
     pub renews_epoch: bool,
 }
 
-/// The result of a successful registration.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct RegistrationOutcome {
     /// The epoch that the broker must send with all further requests.
@@ -66,10 +64,8 @@ pub struct RegistrationOutcome {
     pub lost_data: bool,
 }
 
-/// The reason why a registration was rejected.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum RegistrationError {
-    /// The broker belongs to a different cluster.
     #[error(
         "Expected cluster ID {expected}, but got cluster ID {given}. The broker's log directories \
          belong to another cluster: check its log.dirs, and controller.quorum.voters or \
@@ -85,12 +81,10 @@ pub enum RegistrationError {
     DuplicateBrokerRegistration(BrokerId),
     #[error("No directories specified in request")]
     NoDirectories,
-    /// A log directory has a reserved ID.
     #[error("Reserved directory ID in request: {0}")]
     ReservedDirectory(DirectoryId),
     #[error("Duplicate directory ID in request: {0}")]
     DuplicateDirectory(DirectoryId),
-    /// The log directory is registered to another broker.
     #[error("Broker {1} is already registered with directory {0}")]
     DirectoryOfAnotherBroker(DirectoryId, BrokerId),
     /// The broker does not support the cluster's finalized feature levels.

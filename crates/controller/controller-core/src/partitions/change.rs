@@ -279,7 +279,6 @@ pub(crate) fn new_leader(record: &PartitionChangeRecord) -> Option<BrokerId> {
     (record.leader != LEADER_UNCHANGED).then_some(BrokerId(record.leader))
 }
 
-/// Converts broker IDs to their record representation.
 pub(crate) fn raw_ids(ids: &[BrokerId]) -> Vec<i32> {
     ids.iter().map(|id| id.0).collect()
 }

@@ -31,7 +31,7 @@ pub enum Suspicion {
 pub struct Connectivity {
     /// Maps each broker with a recent heartbeat to the brokers that it cannot reach.
     pub reports: BTreeMap<BrokerId, BTreeMap<BrokerId, Suspicion>>,
-    /// Leaders that may be replaced by an ELR member, because it is missing only recent records.
+    /// Leaders that an ELR member may replace, because that member lacks only recent records.
     pub replaceable_by_elr: BTreeSet<BrokerId>,
 }
 

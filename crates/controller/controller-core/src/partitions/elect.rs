@@ -10,7 +10,6 @@ use super::election::Election;
 use crate::decision::Decision;
 use crate::policy::Cluster;
 
-/// The election type of an ElectLeaders request.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum ElectionType {
     /// Elect the first replica.
@@ -35,7 +34,6 @@ pub enum PartitionsToElect {
     Listed(Vec<ElectionTarget>),
 }
 
-/// The reason why no leader was elected.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum ElectLeaderError {
     #[error("No such topic as {0}")]
@@ -111,6 +109,7 @@ fn elect_target(
     )
 }
 
+// RENAME elect elect_partition_leader
 fn elect(
     cluster: Cluster<'_>,
     election: ElectionType,

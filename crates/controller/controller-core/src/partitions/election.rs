@@ -24,13 +24,11 @@ pub(crate) struct Candidates<'a> {
     /// The partition's last known ELR. It holds the last leader while the partition is leaderless,
     /// and is empty otherwise.
     pub(crate) last_known_eligible_leaders: &'a [BrokerId],
-    /// The current leader.
     pub(crate) leader: BrokerId,
     /// Returns whether a replica's broker and log directory are online.
     pub(crate) is_up: &'a dyn Fn(BrokerId) -> bool,
 }
 
-/// The result of an election.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct ElectionResult {
     /// The new leader, or [`BrokerId::NONE`] if no replica is electable.
@@ -81,6 +79,7 @@ impl Candidates<'_> {
         clean(BrokerId::NONE)
     }
 
+    // RENAME may_lead is_electable
     fn may_lead(&self, replica: BrokerId) -> bool {
         let has_committed_records = self.in_sync.contains(&replica)
             || (self.in_sync.is_empty() && self.eligible_leaders.contains(&replica));

@@ -49,7 +49,6 @@ pub enum AlterPartitionError {
     },
     /// The ISR contains a duplicate or a broker that is not a replica.
     InvalidIsrMembers,
-    /// The ISR does not contain the leader.
     LeaderNotInIsr,
     /// A recovering leader must be the only ISR member.
     RecoveringWithOthers,
@@ -140,9 +139,7 @@ pub fn decide_alter_partitions(
 }
 
 enum AppliedProposal {
-    /// The sender is still the leader.
     SameLeader(PartitionRegistration),
-    /// The change elected a different leader.
     NewLeader(PartitionRegistration),
 }
 

@@ -68,7 +68,7 @@ pub(crate) fn update_affected_partitions(
     }
 }
 
-/// Returns whether the broker leads any partition.
+// RENAME leads_any leads_any_partition
 pub(crate) fn leads_any(cluster: Cluster<'_>, broker: BrokerId) -> bool {
     let mut partitions = cluster
         .image

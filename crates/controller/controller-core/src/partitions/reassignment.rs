@@ -22,17 +22,14 @@ pub struct ReassignmentTarget {
     pub replicas: Option<Vec<BrokerId>>,
 }
 
-/// The reason why a reassignment could not be started or cancelled.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum ReassignError {
     #[error("Unable to find a topic named {0}.")]
     UnknownTopic(String),
     #[error("Unable to find partition {0}:{1}.")]
     UnknownPartition(String, PartitionIndex),
-    /// There is no reassignment to cancel.
     #[error("No partition reassignment is in progress.")]
     NoReassignmentInProgress,
-    /// The target replica list is invalid.
     #[error("{0}")]
     InvalidAssignment(AssignmentError),
     /// The replication factor would change, which the request does not allow.

@@ -92,6 +92,7 @@ impl Recoveries {
     }
 
     /// Stores a report if it belongs to a recovery in progress. Returns whether it is new.
+    // RENAME report add_report
     pub fn report(
         &mut self,
         partition: (TopicId, PartitionIndex),
@@ -104,7 +105,6 @@ impl Recoveries {
             .is_some_and(|recovery| recovery.reports.insert(broker, report) != Some(report))
     }
 
-    /// Returns whether no recovery is in progress.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.partitions.is_empty()
@@ -194,7 +194,7 @@ impl Recovery {
             }
             return most_complete_replica(reports, last_leader).filter(|&replica| is_up(replica));
         }
-        // Without the last leader's report, no log is known to be longer than its own. Elect it.
+        // The last leader has not reported, so no other log is known to be longer. Elect it.
         if self.current_report(cluster, last_leader).is_none() {
             return Some(last_leader);
         }

@@ -48,6 +48,7 @@ enum SweepTarget<'a> {
     AnyLeader,
 }
 
+// RENAME sweep sweep_partitions
 fn sweep(
     cluster: Cluster<'_>,
     elections_max: usize,

@@ -16,7 +16,7 @@ use crate::policy::{Cluster, MIN_IN_SYNC_REPLICAS, MIN_IN_SYNC_REPLICAS_DEFAULT}
 /// Maximum number of partitions that one request may create.
 pub const PARTITIONS_PER_REQUEST_MAX: usize = 10_000;
 
-/// Replication factor from which a new topic defaults to `min.insync.replicas=2`, unless the
+/// New topics with at least this replication factor default to `min.insync.replicas=2`, unless the
 /// setting is configured elsewhere. Such a topic tolerates one broker failure and never
 /// acknowledges a record that only one broker has.
 const SAFE_MIN_ISR_REPLICATION_FACTOR: usize = 3;
@@ -51,7 +51,6 @@ pub struct CreatedTopic {
     pub config: Config,
 }
 
-/// The reason why a topic could not be created.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum CreateTopicError {
     #[error("{0}")]
@@ -61,7 +60,6 @@ pub enum CreateTopicError {
     NameCollides { name: String, existing: String },
     #[error("Topic '{0}' already exists.")]
     AlreadyExists(String),
-    /// The request lists the topic more than once.
     #[error("Duplicate topic name: '{0}' is in the request more than once.")]
     DuplicateTopic(String),
     /// The request has a manual assignment and also sets the partition count or replication factor.
@@ -71,7 +69,6 @@ pub enum CreateTopicError {
     /// The assigned partitions are not numbered consecutively from zero.
     #[error("partitions should be a consecutive 0-based integer sequence")]
     PartitionsNotConsecutive,
-    /// The partition is assigned more than once.
     #[error("Found multiple manual partition assignments for partition {0}")]
     DuplicatePartition(PartitionIndex),
     #[error("{0}")]
@@ -82,19 +79,16 @@ pub enum CreateTopicError {
          in controlled shutdown."
     )]
     AssignedBrokersFenced(PartitionIndex),
-    /// The partition count is not positive.
     #[error(
         "Number of partitions was set to an invalid non-positive value: {0}. Set it to 1 or more, \
          or to -1 for num.partitions."
     )]
     InvalidPartitionCount(i32),
-    /// The replication factor is not positive.
     #[error(
         "Replication factor must be larger than 0, or -1 to use the default value \
          (default.replication.factor); it is {0}."
     )]
     InvalidReplicationFactor(i16),
-    /// Automatic replica placement failed.
     #[error("Unable to replicate the partition {factor} time(s): {reason}")]
     CannotPlace {
         factor: usize,
@@ -168,6 +162,7 @@ fn requested_partitions(cluster: Cluster<'_>, topic: &NewTopic) -> usize {
 /// Detects duplicate and colliding topic names in a request.
 struct NameChecker {
     /// Names in use, keyed by the name with dots replaced by underscores.
+    // RENAME taken used_names
     taken: BTreeMap<String, String>,
     duplicates: BTreeSet<String>,
 }
@@ -217,6 +212,7 @@ impl NameChecker {
     }
 }
 
+// RENAME create create_one_topic
 fn create(
     cluster: Cluster<'_>,
     topic: &NewTopic,

@@ -22,12 +22,10 @@ pub struct NewPartitions {
     pub seed: u64,
 }
 
-/// The reason why partitions could not be added.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum CreatePartitionsError {
     #[error("This server does not host this topic-partition.")]
     UnknownTopic(String),
-    /// The request lists the topic more than once.
     #[error("Duplicate topic name.")]
     DuplicateTopic(String),
     /// The topic already has the requested number of partitions.
@@ -74,7 +72,6 @@ pub enum CreatePartitionsError {
         bytes: usize,
         limit: usize,
     },
-    /// Automatic replica placement failed.
     #[error("Unable to replicate the partition {factor} time(s): {reason}")]
     CannotPlace {
         factor: usize,

@@ -11,7 +11,6 @@ use types::{BrokerId, LeaderEpoch, PartitionEpoch, PartitionIndex, TopicId, Uuid
 use crate::partitions::invariants::assert_consistent;
 use crate::policy::Cluster;
 
-/// The reason why a manual replica assignment is invalid.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum AssignmentError {
     #[error("The manual partition assignment includes an empty replica list.")]
@@ -26,7 +25,6 @@ pub enum AssignmentError {
          cordoned."
     )]
     Cordoned(BrokerId),
-    /// The broker is listed more than once.
     #[error("The manual partition assignment includes the broker {0} more than once.")]
     DuplicateBroker(BrokerId),
     /// The number of replicas differs from that of the topic's other partitions.
@@ -126,7 +124,9 @@ pub(crate) fn partition_records(
 /// form does not start with a dash, which command-line tools would parse as an option.
 #[must_use]
 pub fn random_topic_id(random: [u8; 16]) -> TopicId {
+    // RENAME VERSION VERSION_BYTE
     const VERSION: usize = 6;
+    // RENAME VARIANT VARIANT_BYTE
     const VARIANT: usize = 8;
     let mut bytes = random;
     // The first six bits are the first Base64 digit, and digit 62 is the dash.

@@ -14,7 +14,6 @@ use std::sync::Arc;
 use metadata::Image;
 use types::BrokerId;
 
-/// The reason why replicas could not be placed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum PlacementError {
     /// The replication factor exceeds the number of usable brokers.
@@ -45,6 +44,7 @@ impl Shuffler {
     }
 
     /// Returns a number below `bound`, or zero if `bound` is zero.
+    // RENAME below next_below
     fn below(&mut self, bound: usize) -> usize {
         let below = self.next() % u64::try_from(bound.max(1)).unwrap_or(u64::MAX);
         usize::try_from(below).unwrap_or(0)
@@ -66,6 +66,7 @@ struct BrokerRotation {
     /// Additional shift for the current partition.
     shift: usize,
     /// Number of brokers already used for the current partition.
+    // RENAME taken used_count
     taken: usize,
 }
 
@@ -184,6 +185,7 @@ fn place_partition(racks: &mut [Rack], leader_rack: usize, factor: usize) -> Vec
     replicas
 }
 
+// RENAME all_cordoned is_fully_cordoned
 pub(super) fn all_cordoned(broker: &metadata::BrokerRegistration) -> bool {
     match &broker.cordoned_log_dirs {
         Some(cordoned) if !broker.log_dirs.is_empty() => broker

@@ -8,6 +8,7 @@ use types::PartitionIndex;
 
 use crate::cluster::{Simulation, id};
 
+// RENAME UNCHANGED INITIAL_STATE
 const UNCHANGED: &str = "leader 1 in sync [1,2,3] eligible []";
 
 fn three_replicas(min_isr: usize) -> Simulation {
@@ -34,6 +35,7 @@ fn connectivity(alive: &[i32], broken_links: &[(i32, i32)]) -> Connectivity {
 }
 
 /// Handles a heartbeat from broker 2 and returns the partition's state.
+// RENAME decide state_after_heartbeat
 fn decide(simulation: &mut Simulation, connectivity: &Connectivity) -> String {
     let decision = decide_unreachable_leaders(simulation.cluster(), connectivity, id(2));
     simulation.apply(decision);

@@ -11,11 +11,13 @@ use metadata::{ConfigResource, ConfigResourceType, Image, MetadataVersion, Recor
 const ELR_FEATURE: &str = metadata::ELIGIBLE_LEADER_REPLICAS_VERSION;
 const TRANSACTION_FEATURE: &str = metadata::TRANSACTION_VERSION;
 
+// RENAME levels feature_levels
 fn levels(simulation: &Simulation) -> Vec<(&str, i16)> {
     let features = simulation.image.features().iter();
     features.map(|(name, &level)| (&**name, level)).collect()
 }
 
+// RENAME update update_feature
 fn update(
     simulation: &mut Simulation,
     updates: &[(&str, i16)],

@@ -22,6 +22,7 @@ impl Fixture {
         Self::with(&[1, 2, 3], "false")
     }
 
+    // RENAME with with_topic
     fn with(replicas: &[i32], unclean: &str) -> Self {
         let mut simulation = Simulation::with_brokers(3);
         let configs = [("unclean.leader.election.enable", unclean)];
@@ -41,6 +42,7 @@ impl Fixture {
         }
     }
 
+    // RENAME key partition_key
     fn key(&self) -> (TopicId, PartitionIndex) {
         let topic = self.simulation.image.topic("t").expect("it exists");
         (topic.id, PartitionIndex(0))

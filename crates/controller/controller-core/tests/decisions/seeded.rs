@@ -17,8 +17,10 @@ use controller_core::{
 use metadata::{ConfigResource, LeaderRecoveryState, PartitionRegistration};
 use types::{BrokerId, PartitionIndex, Uuid};
 
+// RENAME BROKERS BROKER_COUNT
 const BROKERS: i32 = 5;
 const STEPS: usize = 250;
+// RENAME SEEDS SEED_COUNT
 const SEEDS: u64 = 80;
 
 type PartitionKey = (Uuid, PartitionIndex);
@@ -28,10 +30,12 @@ struct History {
     random: Random,
     /// The replicas of each partition that hold every committed record.
     complete_replicas: BTreeMap<PartitionKey, BTreeSet<BrokerId>>,
-    /// Number of unclean elections.
+    // RENAME unclean unclean_elections
     unclean: usize,
+    // RENAME elected_from_eligible elr_elections
     elected_from_eligible: usize,
     commits: usize,
+    // RENAME reassigned reassignment_count
     reassigned: usize,
 }
 
@@ -53,6 +57,7 @@ impl History {
     }
 
     /// Runs one step, then compares the model with the cluster state.
+    // RENAME step run_step
     fn step(&mut self, step: impl FnOnce(&mut Simulation, &mut Random)) {
         let before: BTreeMap<_, _> = self
             .partitions()
@@ -148,6 +153,7 @@ impl History {
     }
 
     /// Lets a random leader propose a random new ISR.
+    // RENAME propose propose_random_isr
     fn propose(&mut self) {
         let with_leader: Vec<_> = self
             .partitions()

@@ -23,6 +23,7 @@ fn new_topic(simulation: &mut Simulation, name: &str, partitions: i32, factor: i
     }
 }
 
+// RENAME create create_topics
 fn create(
     simulation: &mut Simulation,
     topic: NewTopic,

@@ -19,6 +19,7 @@ use types::TopicName;
 use crate::error_map::ToErrorCode;
 use crate::job::{Decide, DecisionContext, Outcome, RequiredPermission};
 
+// RENAME resource config_resource
 fn resource(resource_type: i8, name: &Text) -> ConfigResource {
     ConfigResource::new(ConfigResourceType(resource_type), name.as_str())
 }
@@ -55,6 +56,7 @@ fn code_and_message(
     (code.code(), Some(error.to_string().into()))
 }
 
+// RENAME options alter_options
 fn options(validate_only: bool, context: &DecisionContext<'_>) -> AlterOptions {
     AlterOptions {
         validate_only,

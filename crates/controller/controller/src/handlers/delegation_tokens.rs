@@ -69,6 +69,7 @@ fn config<'a>(context: &DecisionContext<'a>) -> Option<&'a DelegationTokensConfi
     context.node?.delegation_tokens.as_ref()
 }
 
+// RENAME user to_principal
 fn user(kind: &str, name: &str) -> Principal {
     Principal {
         kind: kind.into(),

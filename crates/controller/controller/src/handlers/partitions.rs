@@ -32,10 +32,12 @@ use types::{BrokerEpoch, BrokerId, LeaderEpoch, PartitionEpoch, PartitionIndex, 
 use crate::error_map::ToErrorCode;
 use crate::job::{Decide, DecisionContext, Outcome, RequiredPermission};
 
+// RENAME ids to_raw_ids
 fn ids(brokers: &[BrokerId]) -> Vec<i32> {
     brokers.iter().map(|broker| broker.0).collect()
 }
 
+// RENAME brokers to_broker_ids
 fn brokers(ids: &[i32]) -> Vec<BrokerId> {
     ids.iter().copied().map(BrokerId).collect()
 }

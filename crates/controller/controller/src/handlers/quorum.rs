@@ -85,8 +85,10 @@ pub(super) fn end_epoch(
 }
 
 /// First DescribeQuorum version that includes the voters' endpoints (KIP-853).
+// RENAME NODES_VERSION FIRST_VERSION_WITH_NODES
 const NODES_VERSION: i16 = 2;
 
+// RENAME describe describe_quorum
 pub(super) fn describe(state: &mut State, incoming: IncomingRequest<'_>) -> Reply {
     let (now, to) = (incoming.now, incoming.to);
     let request = match decode_body::<DescribeQuorumRequest>(incoming) {

@@ -25,6 +25,7 @@ impl ToErrorCode for AlterQuotaError {
 }
 
 /// Converts the entity in a request. As in Kafka, the last name wins if an entity type is repeated.
+// RENAME entity to_quota_entity
 fn entity(components: &[EntityComponent]) -> QuotaEntity {
     let parts = components.iter().map(|part| {
         let name = part.entity_name.as_deref().map(Into::into);

@@ -24,7 +24,6 @@ use crate::error_map::ToErrorCode;
 use crate::job::{Decide, DecisionContext, Outcome, RequiredPermission};
 use crate::mutations::ThrottledTopics;
 
-/// Counts the occurrences of each name.
 fn count_names<'a>(names: impl Iterator<Item = &'a Text>) -> BTreeMap<&'a Text, usize> {
     let mut counts = BTreeMap::new();
     for name in names {

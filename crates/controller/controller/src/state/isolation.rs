@@ -25,6 +25,7 @@ const SESSIONS_BETWEEN_RESIGNATIONS: u32 = 20;
 /// heartbeats.
 const FENCING_DELAY_SESSIONS_MAX: u32 = 10;
 /// Interval between partition checks while a broker is fenced for missing heartbeats.
+// RENAME REVIEW_INTERVAL RESIGN_CHECK_INTERVAL
 const REVIEW_INTERVAL: Duration = Duration::from_millis(500);
 
 /// Tracks this controller's reaction to missing heartbeats.
@@ -33,6 +34,7 @@ pub(super) struct IsolationState {
     resign_not_before: Instant,
     /// When to next check whether fencing a broker for missed heartbeats has left a partition
     /// unwritable.
+    // RENAME review_at resign_check_at
     pub(super) review_at: Option<Instant>,
     /// Whether fencing is postponed until some broker sends a heartbeat.
     pub(super) is_fencing_postponed: bool,
@@ -80,8 +82,9 @@ impl State {
     /// Resigns if a partition is unwritable because this controller fenced a broker for missed
     /// heartbeats. Another controller may be able to reach that broker.
     ///
-    /// The successor does not fence it again, so a broker that is really down causes only one
-    /// election.
+    /// The next controller finds the broker already fenced and does not resign for it, so a broker
+    /// that is really down causes only one election.
+    // RENAME review_silent_brokers resign_if_fencing_blocks_writes
     pub(super) fn review_silent_brokers(&mut self, now: Now, effects: &mut Effects) {
         if self.isolation.review_at.is_none_or(|at| at > now.instant) {
             return;

@@ -36,7 +36,7 @@ impl State {
             None => Instant::NEVER,
         };
         self.next_token_check = self.token_check_after(now.instant);
-        // Probe unfenced brokers now. One that is already dead will never trigger a probe itself.
+        // Probe unfenced brokers now: a dead one has no connection whose close triggers a probe.
         let brokers = self.image.brokers().values();
         let unfenced: Vec<_> = brokers.filter(|it| !it.fenced).map(|it| it.id).collect();
         if let Some((broker, epoch)) = self.probes.take_dead_leader() {
@@ -143,6 +143,7 @@ impl State {
         tokens.map_or(Instant::NEVER, |it| now + it.expiry_check_interval)
     }
 
+    // RENAME drive process_jobs
     pub(super) fn drive(&mut self, now: Now, effects: &mut Effects) {
         let Some(epoch) = self.active_epoch else {
             return;
@@ -171,7 +172,6 @@ impl State {
         self.apply_follow_ups(now, follow_ups);
     }
 
-    /// Probes a broker if it has no heartbeat connection.
     pub(super) fn probe_if_disconnected(&mut self, now: Now, broker: BrokerId) {
         if self.active_epoch.is_some() && self.sessions.may_probe(broker, now.instant) {
             self.probe_broker(now, broker);

@@ -1,7 +1,7 @@
 //! The controller's state and its event loop.
 //!
-//! Every request, event and tick ends in `settle`, which applies store events, runs due timers and
-//! decides queued jobs until no work is left.
+//! Every request, event and tick ends in `run_until_idle`, which applies store events, runs due
+//! timers and decides queued jobs until no work is left.
 
 mod isolation;
 mod leading;
@@ -323,6 +323,7 @@ impl State {
 
     /// Handles store events, decides and commits queued jobs, and sends responses until no work is
     /// left.
+    // RENAME settle run_until_idle
     fn settle(&mut self, now: Now, mut effects: Effects, out: &mut Vec<Output>) {
         loop {
             for event in std::mem::take(&mut effects.events) {
@@ -442,6 +443,7 @@ impl State {
     }
 
     /// Responds to each parked fetch that has new data or has timed out.
+    // RENAME serve_parked serve_parked_fetches
     fn serve_parked(&mut self, now: Now, effects: &mut Effects) {
         if self.publisher.is_empty() {
             return;

@@ -15,8 +15,9 @@ use controller_core::supported_features;
 
 const RETRY_BACKOFF: Duration = Duration::from_millis(500);
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(1);
-/// First call ID for registrations: above the store's and the broker's, which start at zero, and
-/// below the probes'.
+/// First call ID for registrations. It is above the IDs of the store's and the broker's calls,
+/// which start at zero, and below the IDs of probes.
+// RENAME FIRST_CALL FIRST_CALL_ID
 pub(crate) const FIRST_CALL: u64 = 1 << 61;
 
 /// The progress of this controller's own registration.
@@ -24,6 +25,7 @@ pub(crate) const FIRST_CALL: u64 = 1 << 61;
 pub(crate) struct Registration {
     next_at: Instant,
     in_flight: Option<CallId>,
+    // RENAME calls call_count
     calls: u64,
 }
 

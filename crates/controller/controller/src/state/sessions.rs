@@ -57,6 +57,7 @@ impl State {
 
     /// Selects a controller's endpoint. Controllers are reached on the inter-broker listener, so
     /// the endpoint with this node's inter-broker listener name is preferred.
+    // RENAME endpoint select_endpoint
     fn endpoint(&self, address: &BrokerAddress) -> Option<Endpoint> {
         let endpoints = &address.endpoints;
         let preferred = endpoints

@@ -128,6 +128,7 @@ pub(crate) struct StubBroker {
 struct StubState {
     incarnation: Uuid,
     epoch: Option<i64>,
+    // RENAME target target_index
     target: usize,
     cluster_id: Option<String>,
     calls: BTreeMap<CallId, (usize, PendingRequest)>,
@@ -137,8 +138,8 @@ struct StubState {
     shared: Arc<Mutex<Shared>>,
 }
 
-/// State shared by all stub brokers.
 #[derive(Default)]
+// RENAME Shared SharedState
 pub(crate) struct Shared {
     pub(crate) acknowledged: BTreeSet<String>,
     pub(crate) cluster_id: Option<String>,
@@ -514,6 +515,7 @@ impl Cluster {
         self.controllers.iter().map(line).collect()
     }
 
+    // RENAME acknowledged acknowledged_count
     pub(crate) fn acknowledged(&self) -> usize {
         self.shared.lock().expect("sound").acknowledged.len()
     }

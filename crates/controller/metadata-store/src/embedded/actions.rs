@@ -223,7 +223,6 @@ impl Embedded {
         }
     }
 
-    /// Updates the tracked `metadata.version` from committed records.
     pub(super) fn update_metadata_version(&mut self, records: &[Record]) {
         let levels = records.iter().filter_map(|record| match record {
             Record::FeatureLevel(feature) if feature.name.as_str() == METADATA_VERSION => {
@@ -253,6 +252,7 @@ impl Embedded {
         }
     }
 
+    // RENAME send send_request
     pub(super) fn send(
         &mut self,
         now: Now,

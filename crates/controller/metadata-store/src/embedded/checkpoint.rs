@@ -38,6 +38,7 @@ pub(crate) struct SnapshotCommit {
     disk: Arc<dyn Disk>,
     file: Arc<dyn File>,
     directory: PathBuf,
+    // RENAME part part_path
     part: PathBuf,
     path: PathBuf,
 }
@@ -133,6 +134,7 @@ pub(crate) fn snapshot_batches(
 
 impl Checkpoints {
     /// Lists the snapshots in a directory and deletes unfinished ones.
+    // RENAME find load
     pub(crate) fn find(disk: &dyn Disk, directory: &Path) -> io::Result<Self> {
         let entries = match disk.list(directory) {
             Ok(entries) => entries,
@@ -268,6 +270,7 @@ impl Checkpoints {
     }
 
     /// Removes all but the newest snapshot.
+    // RENAME remove_older remove_older_snapshots
     pub(crate) fn remove_older(&mut self, disk: &dyn Disk) -> io::Result<()> {
         while self.snapshots.len() > 1 {
             let oldest = self.snapshots.remove(0);

@@ -37,6 +37,7 @@ pub(crate) struct MetadataLog {
     pub(crate) checkpoints: Checkpoints,
     /// Each leader epoch in the log, with its start offset.
     epochs: Vec<(LeaderEpoch, Offset)>,
+    // RENAME end end_offset
     end: Offset,
     /// Batches not yet reported as committed, oldest first.
     uncommitted: VecDeque<CommittedBatch>,
@@ -150,6 +151,7 @@ impl MetadataLog {
         Ok((loaded, snapshot))
     }
 
+    // RENAME scan scan_log
     fn scan(&mut self, snapshot_end: Offset) -> Result<(), EmbeddedError> {
         let mut from = self.log.log_start_offset();
         while from < self.end {
@@ -200,7 +202,7 @@ impl MetadataLog {
             .map_or(Ok(()), |parent| self.disk.sync_dir(parent))
     }
 
-    /// Returns whether there are no records and no snapshot.
+    // RENAME is_blank has_no_data
     pub(crate) fn is_blank(&self) -> bool {
         self.end == Offset::ZERO && self.checkpoints.latest().is_none()
     }

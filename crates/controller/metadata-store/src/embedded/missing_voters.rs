@@ -22,11 +22,11 @@ pub(super) struct QuorumStatus {
 #[derive(Debug, Default)]
 pub(super) struct MissingVoters {
     failures: BTreeMap<BrokerId, CallError>,
+    // RENAME log_at next_warning_at
     log_at: Option<Instant>,
 }
 
 impl MissingVoters {
-    /// Records the result of a request to `voter`.
     pub(super) fn record_result(&mut self, voter: BrokerId, failure: Option<&CallError>) {
         match failure {
             Some(failure) => self.failures.insert(voter, failure.clone()),

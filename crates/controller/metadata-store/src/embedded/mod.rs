@@ -51,7 +51,6 @@ pub use voter_records::stored_voters;
 #[derive(Clone, Debug)]
 pub struct EmbeddedSettings {
     pub node: BrokerId,
-    /// All voters and their endpoints.
     pub voters: BTreeMap<BrokerId, Endpoint>,
     /// ID of the cluster that this node belongs to, if known.
     pub cluster_id: Option<String>,
@@ -81,10 +80,8 @@ pub struct EmbeddedSettings {
     pub seed: u64,
 }
 
-/// An error from the embedded store.
 #[derive(Debug, thiserror::Error)]
 pub enum EmbeddedError {
-    /// An operation on the log failed.
     #[error("the metadata log: {0}")]
     Log(LogError),
     /// I/O on a snapshot or state file failed.
@@ -165,6 +162,7 @@ pub struct Embedded {
     pub(crate) log: MetadataLog,
     bootstrap_metadata: BootstrapMetadata,
     /// Latest `metadata.version` that this member knows to be committed.
+    // RENAME level metadata_version
     pub(crate) level: Option<MetadataVersion>,
     pub(crate) files: StateFiles,
     /// In-flight commits, each with the offset of its last record.
@@ -175,14 +173,17 @@ pub struct Embedded {
     snapshot_retry_at: Instant,
     /// The in-flight flush and the offset up to which it covers the log. Truncation lowers the
     /// offset.
+    // RENAME flush in_flight_flush
     pub(crate) flush: Option<(JobId, Offset)>,
     flush_began_at: Instant,
+    // RENAME next_job next_job_number
     pub(crate) next_job: u64,
     pub(crate) scrubbing: ScrubState,
     missing_voters: MissingVoters,
     pub(crate) calls: BTreeMap<CallId, PendingRequest>,
     pub(crate) next_call: u64,
     /// Records or snapshot bytes of the response that is being handled.
+    // RENAME payload response_payload
     pub(crate) payload: Option<Bytes>,
     /// Epoch reported in [`StoreEvent::Elected`], until leadership is lost.
     pub(crate) elected_epoch: Option<ControllerEpoch>,

@@ -27,7 +27,7 @@ const INITIAL_DELAY_MAX: Duration = Duration::from_secs(3600);
 pub(crate) struct ScrubState {
     /// Pause between passes, or `None` if periodic scrubbing is disabled.
     pass_interval: Option<Duration>,
-    /// Time at which the next slice is due.
+    // RENAME due next_slice_at
     pub(crate) due: Instant,
     position: Option<ScrubPosition>,
     in_flight: Option<(JobId, Arc<Scrub>)>,

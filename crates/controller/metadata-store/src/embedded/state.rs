@@ -9,7 +9,9 @@ use quorum_core::{ElectionState, Membership};
 use serde_json::{Value, json};
 use types::{BrokerId, LeaderEpoch};
 
+// RENAME QUORUM_STATE QUORUM_STATE_FILE
 const QUORUM_STATE: &str = "quorum-state";
+// RENAME VOTER_STATE VOTER_STATE_FILE
 const VOTER_STATE: &str = "voter-state";
 
 #[derive(Clone, Debug)]

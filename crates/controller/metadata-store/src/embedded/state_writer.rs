@@ -150,8 +150,9 @@ impl Embedded {
         }
     }
 
-    /// Returns whether election timeouts are suspended. This is the case while a non-leader writes
-    /// its state: its requests are held back until then, so it cannot expect any response.
+    /// Returns whether election timeouts are suspended. They are suspended while a non-leader
+    /// writes its state, because its requests are held back during the write and no response can
+    /// arrive.
     pub(super) fn suspends_timeouts(&self) -> bool {
         self.state_writer.in_flight.is_some() && self.quorum.state() != State::Leader
     }

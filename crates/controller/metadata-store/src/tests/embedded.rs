@@ -81,6 +81,7 @@ fn directory() -> PathBuf {
     PathBuf::from("/data/__cluster_metadata-0")
 }
 
+// RENAME open open_member
 fn open(
     disk: &SimDisk,
     instance: usize,
@@ -307,6 +308,7 @@ impl TestQuorum {
         self.advance(FLUSH_TIME);
     }
 
+    // RENAME serve serve_request
     fn serve(&mut self, instance: usize, from: usize, call: Call) {
         let frame = call.request.encode(call.request.versions().highest(), 1);
         let bytes = frame.expect("it fits").into_bytes().expect("in memory");

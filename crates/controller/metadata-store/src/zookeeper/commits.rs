@@ -13,7 +13,7 @@ use super::operations::OperationPurpose;
 use super::{Role, Zookeeper};
 use crate::{CommittedBatch, Effects, StoreEvent};
 
-/// Maximum number of in-flight writes.
+// RENAME IN_FLIGHT_MAX IN_FLIGHT_WRITES_MAX
 const IN_FLIGHT_MAX: usize = 8;
 
 impl Zookeeper {

@@ -42,6 +42,7 @@ impl Zookeeper {
         );
     }
 
+    // RENAME on_shared on_shared_znode
     pub(super) fn on_shared(
         &mut self,
         now: Now,

@@ -43,7 +43,9 @@ pub(super) struct IdOwner {
     /// Version of the broker znode.
     version: i32,
     /// Endpoints from the znode that have not been probed yet, excluding this node's own.
+    // RENAME unprobed unprobed_endpoints
     unprobed: Vec<Endpoint>,
+    // RENAME call in_flight_probe
     call: Option<(CallId, Endpoint)>,
     /// Whether all probed endpoints refused the connection.
     all_refused: bool,
@@ -56,7 +58,6 @@ pub(super) struct SessionFiles {
     directories: Vec<PathBuf>,
     /// Sessions of previous processes, which are known to have exited.
     previous_sessions: Vec<i64>,
-    /// The session ID that was written last.
     last_written: Option<i64>,
 }
 

@@ -59,8 +59,9 @@ struct PendingCommit {
     /// Records that have not been sent yet.
     records: VecDeque<Record>,
     /// Number of records that are committed and reported.
+    // RENAME reported reported_count
     reported: usize,
-    /// Number of records in flight.
+    // RENAME sent in_flight_count
     sent: usize,
     /// Whether some records were dropped because they cannot be written.
     has_dropped_records: bool,

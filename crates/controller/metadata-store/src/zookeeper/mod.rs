@@ -44,11 +44,9 @@ use znodes::ZnodeCache;
 pub use znodes::paths::secure_access;
 pub use znodes::registrations::BrokerAddress;
 
-/// Configuration of the ZooKeeper store.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ZookeeperSettings {
     pub node: BrokerId,
-    /// ZooKeeper connection settings.
     pub connection: ZookeeperClientSettings,
     /// Root path of the cluster's znodes, without a trailing slash. Empty for the ZooKeeper root.
     pub chroot: String,
@@ -97,7 +95,7 @@ pub struct Zookeeper {
     dead_controller: Option<(ControllerEpoch, BrokerId)>,
     /// Epoch and `/controller_epoch` version that the in-flight election would produce.
     pending_election: Option<(ControllerEpoch, i32)>,
-    /// Earliest time of the next election attempt.
+    // RENAME elect_at next_election_at
     elect_at: Instant,
     /// Until this time, other nodes get a head start in elections.
     defer_elections_until: Instant,
@@ -112,7 +110,7 @@ pub struct Zookeeper {
     session_files: Option<SessionFiles>,
     /// Another session that owns this node's broker ID.
     id_owner: Option<IdOwner>,
-    /// If the conflicting session is still alive at this time, its process must be running.
+    /// Deadline for the conflicting session to expire. If it has not, its process must be running.
     id_conflict_deadline: Instant,
     /// Number of probes sent to other processes. Used to generate call IDs.
     probe_count: u64,
@@ -165,7 +163,6 @@ impl Zookeeper {
         }
     }
 
-    /// Returns the cluster ID, if known.
     #[must_use]
     pub fn cluster_id(&self) -> Option<&str> {
         self.cluster_id.as_deref()

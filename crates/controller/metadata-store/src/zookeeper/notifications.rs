@@ -15,7 +15,7 @@ use crate::Effects;
 const RETENTION: Duration = Duration::from_secs(15 * 60);
 /// Maximum number of notifications deleted per round under each parent.
 const DELETIONS_PER_ROUND_MAX: usize = 1_000;
-/// Name prefixes of notification znodes.
+// RENAME PREFIXES NOTIFICATION_PREFIXES
 const PREFIXES: [&str; 2] = ["acl_changes_", "config_change_"];
 
 /// Notifications found by the last scan, which the next scan deletes.

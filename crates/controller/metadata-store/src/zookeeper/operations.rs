@@ -82,6 +82,7 @@ impl Zookeeper {
         effects.outputs.push(Output::Zookeeper(request));
     }
 
+    // RENAME get read_znode
     pub(super) fn get(&mut self, purpose: OperationPurpose, path: &str, effects: &mut Effects) {
         self.submit(purpose, Operation::Get(path.to_owned()), effects);
     }
@@ -345,6 +346,7 @@ impl Zookeeper {
         }
     }
 
+    // RENAME on_changed on_znode_changed
     pub(super) fn on_changed(
         &mut self,
         now: Now,

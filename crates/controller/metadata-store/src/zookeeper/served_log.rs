@@ -24,10 +24,13 @@ struct EncodedBatch {
 pub(super) struct ServedLog {
     epoch: ControllerEpoch,
     /// End offset of the snapshot, which is also the log start offset.
+    // RENAME start start_offset
     start: Offset,
     snapshot: Bytes,
     batches: VecDeque<EncodedBatch>,
+    // RENAME end end_offset
     end: Offset,
+    // RENAME bytes batch_bytes
     bytes: u64,
 }
 

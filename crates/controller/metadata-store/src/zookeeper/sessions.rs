@@ -108,6 +108,7 @@ impl Zookeeper {
         }
     }
 
+    // RENAME on_broker on_broker_znode
     pub(super) fn on_broker(&mut self, broker: BrokerId, result: Result, effects: &mut Effects) {
         match result {
             Ok(OperationResponse::Node(data, stat)) => {

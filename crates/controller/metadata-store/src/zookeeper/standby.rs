@@ -70,6 +70,7 @@ impl Zookeeper {
         }
     }
 
+    // RENAME on_data on_znode_data
     pub(super) fn on_data(
         &mut self,
         now: Now,

@@ -79,11 +79,12 @@ fn position(entries: &[Entry], end: usize) -> LogPosition {
 struct ParkedFetch {
     deadline: Instant,
     from: BrokerId,
-    /// The sender's incarnation.
+    // RENAME run sender_incarnation
     run: u64,
     tag: RequestTag,
     request: FetchRequest,
     /// The high watermark when the request arrived.
+    // RENAME reported initial_high_watermark
     reported: Option<Offset>,
 }
 
@@ -118,6 +119,7 @@ pub(crate) struct Simulation {
     pub(crate) now: Instant,
     heap: BinaryHeap<Reverse<(Instant, u64)>>,
     events: BTreeMap<u64, Event>,
+    // RENAME order event_sequence
     order: u64,
     random: u64,
     pub(crate) members: BTreeMap<BrokerId, Member>,
@@ -131,6 +133,7 @@ pub(crate) struct Simulation {
     next_record: u64,
     pub(crate) cluster_ids: BTreeSet<String>,
     /// Members whose nodes hold data of an existing cluster and therefore must not bootstrap.
+    // RENAME with_cluster_data members_with_data
     pub(crate) with_cluster_data: BTreeSet<BrokerId>,
 }
 
@@ -176,6 +179,7 @@ impl Simulation {
         self.random >> 33
     }
 
+    // RENAME below random_below
     pub(crate) fn below(&mut self, limit: u64) -> u64 {
         self.random() % limit.max(1)
     }
@@ -327,6 +331,7 @@ impl Simulation {
     }
 
     /// Takes a snapshot, advancing the member's log start offset to its high watermark.
+    // RENAME snapshot take_snapshot
     pub(crate) fn snapshot(&mut self, id: BrokerId) {
         let member = self.members.get_mut(&id).expect("a member");
         let Some(quorum) = &member.quorum else { return };
@@ -386,6 +391,7 @@ impl Simulation {
         self.members.iter().map(line).collect()
     }
 
+    // RENAME running is_current_incarnation
     fn running(&self, id: BrokerId, run: u64) -> bool {
         let member = &self.members[&id];
         member.incarnation == run && member.quorum.is_some()
@@ -612,6 +618,7 @@ impl Simulation {
         }
     }
 
+    // RENAME serve serve_request
     fn serve(&mut self, id: BrokerId, run: u64, from: BrokerId, tag: RequestTag, request: Request) {
         if self.members[&id].quorum.is_none() {
             let failure = Event::Failed(from, run, tag, Failure::Disconnected);

@@ -6,6 +6,7 @@ use regex_syntax::hir::{Class, ClassUnicode, ClassUnicodeRange, HirKind};
 const DEPTH_MAX: usize = 32;
 
 /// Java's POSIX classes, which contain only ASCII.
+// RENAME POSIX POSIX_CLASSES
 const POSIX: [&str; 13] = [
     "Alnum", "Alpha", "ASCII", "Blank", "Cntrl", "Digit", "Graph", "Lower", "Print", "Punct",
     "Space", "Upper", "XDigit",
@@ -74,6 +75,7 @@ impl<'a> Scanner<'a> {
         Ok(taken)
     }
 
+    // RENAME dot dot_set
     pub(super) fn dot(&self) -> ClassUnicode {
         let line_terminators = ['\n', '\r', '\u{85}', '\u{2028}', '\u{2029}'];
         let excluded = line_terminators.into_iter().filter(|_| !self.flags.dot_all);
@@ -97,6 +99,7 @@ impl<'a> Scanner<'a> {
     }
 
     /// Parses a character class after its `[`.
+    // RENAME class parse_class
     pub(super) fn class(&mut self, depth: usize) -> Result<ClassUnicode, String> {
         if depth > DEPTH_MAX {
             return Err(format!(
@@ -165,6 +168,7 @@ impl<'a> Scanner<'a> {
         })
     }
 
+    // RENAME escape parse_escape
     fn escape(&mut self) -> Result<Escape, String> {
         let letter = self.next()?;
         let set = match letter.to_ascii_lowercase() {
@@ -262,6 +266,7 @@ pub(super) fn hex_escape(character: char) -> String {
 }
 
 /// Writes a set as a character class for `fancy_regex`.
+// RENAME render render_class
 pub(super) fn render(set: &ClassUnicode) -> String {
     if set.ranges().is_empty() {
         return r"[^\x{0}-\x{10ffff}]".to_owned();

@@ -31,6 +31,7 @@ enum Rule {
 }
 
 #[derive(Clone, Copy, Debug)]
+// RENAME Case CaseConversion
 enum Case {
     Unchanged,
     Lower,

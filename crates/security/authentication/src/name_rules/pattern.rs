@@ -189,6 +189,7 @@ impl Translator<'_> {
     }
 
     /// Translates the text after a backslash.
+    // RENAME escape translate_escape
     fn escape(&mut self) -> Result<String, String> {
         for (java, translation) in [
             ("A", r"\A"),
@@ -218,6 +219,7 @@ impl Translator<'_> {
     }
 
     /// Translates the text after an opening parenthesis.
+    // RENAME group translate_group
     fn group(&mut self) -> Result<String, String> {
         self.outer_flags.push(self.scanner.flags);
         for kind in ["?=", "?!", "?<=", "?<!", "?>"] {
@@ -240,6 +242,7 @@ impl Translator<'_> {
 
     /// Parses inline flags. `(?flags)` applies to the rest of the enclosing group, and `(?flags:`
     /// opens a non-capturing group.
+    // RENAME flags translate_flags
     fn flags(&mut self) -> Result<String, String> {
         let mut enable = true;
         loop {

@@ -26,7 +26,7 @@ enum KeyMaterial {
         modulus: Vec<u8>,
         exponent: Vec<u8>,
     },
-    /// An uncompressed curve point, as for `P384` and `P521`.
+    /// An uncompressed curve point. `P384` and `P521` hold the same form.
     P256(Vec<u8>),
     P384(Vec<u8>),
     P521(Vec<u8>),

@@ -17,6 +17,7 @@ pub(crate) struct ScramClient {
     password: Secret,
     nonce: String,
     /// The client-first message without its GS2 header, as it is signed.
+    // RENAME first client_first_bare
     first: String,
     /// The expected server signature, once the proof has been sent.
     expected_signature: Option<Vec<u8>>,
@@ -39,6 +40,7 @@ impl ScramClient {
         }
     }
 
+    // RENAME first first_message
     pub(crate) fn first(&self) -> Vec<u8> {
         format!("n,,{}", self.first).into_bytes()
     }

@@ -33,6 +33,7 @@ struct Challenge {
     /// The client's nonce followed by the server's.
     nonce: String,
     /// The messages so far, in the form that is signed.
+    // RENAME messages signed_messages
     messages: String,
 }
 

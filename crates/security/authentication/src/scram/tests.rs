@@ -8,7 +8,6 @@ use crate::{
 };
 use types::Timestamp;
 
-/// A credential store with a single user.
 struct SingleUser(&'static str, Hash, ScramKeys);
 
 impl CredentialStore for SingleUser {

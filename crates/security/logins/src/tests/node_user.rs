@@ -4,6 +4,7 @@ use super::*;
 
 /// Returns a node whose CLIENTS listener has a login module with the user `node`. Its inter-broker
 /// connections use another listener.
+// RENAME node fixture_with_node_user
 pub(super) fn node(controller_listeners: &str) -> Fixture {
     let module = "sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule \
                   required username=\"node\" password=\"secret\";";

@@ -42,6 +42,7 @@ fn is_held<R: Request + Default>(fixture: &Fixture) -> bool {
     matches!(reply, Reply::Later)
 }
 
+// RENAME removal user_removal_record
 fn removal(user: &str) -> Record {
     let record = RemoveUserScramCredentialRecord {
         name: user.into(),

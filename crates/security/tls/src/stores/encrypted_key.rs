@@ -78,6 +78,7 @@ fn corrupt_key_error(error: impl std::fmt::Display) -> StoreError {
     StoreError::Corrupt(format!("the encrypted private key: {error}"))
 }
 
+// RENAME unsupported unsupported_encryption
 pub(super) fn unsupported(encryption: &str) -> StoreError {
     StoreError::Unsupported(format!(
         "the encryption of its private key is not supported: {encryption}. Convert the key with \

@@ -12,7 +12,9 @@ use sha1::{Digest as _, Sha1};
 
 use super::{Identity, StoreError};
 
+// RENAME PRIVATE_KEY PRIVATE_KEY_TAG
 const PRIVATE_KEY: u32 = 1;
+// RENAME TRUSTED_CERTIFICATE TRUSTED_CERT_TAG
 const TRUSTED_CERTIFICATE: u32 = 2;
 /// A fixed string that Java includes in the digest.
 const WHITENER: &[u8] = b"Mighty Aphrodite";
@@ -187,6 +189,7 @@ pub(crate) fn identity(
 }
 
 /// Returns the certificates that Java trusts: trusted entries and the leaf certificate of each key.
+// RENAME trusted trusted_certificates
 pub(crate) fn trusted(
     bytes: &[u8],
     password: Option<&str>,

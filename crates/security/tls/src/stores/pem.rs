@@ -15,7 +15,6 @@ const BEGIN: &str = "-----BEGIN ";
 const END: &str = "-----END ";
 const DASHES: &str = "-----";
 
-/// Returns whether the input contains a `BEGIN` marker.
 pub(crate) fn is_pem(bytes: &[u8]) -> bool {
     let begin = BEGIN.as_bytes();
     bytes.windows(begin.len()).any(|window| window == begin)

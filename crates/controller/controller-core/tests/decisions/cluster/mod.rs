@@ -53,7 +53,7 @@ pub(crate) fn settings() -> ClusterSettings {
 }
 
 impl Simulation {
-    /// Creates a cluster without brokers.
+    // RENAME fresh without_brokers
     pub(crate) fn fresh() -> Self {
         Self::formatted(&[])
     }
@@ -68,7 +68,6 @@ impl Simulation {
         })
     }
 
-    /// Creates a cluster with these controller settings.
     pub(crate) fn with_settings(settings: ClusterSettings) -> Self {
         let mut simulation = Self {
             image: Image::empty(),
@@ -250,6 +249,7 @@ impl Simulation {
 
     /// Registers a new incarnation of a broker, with `previous` as its previous broker epoch.
     #[track_caller]
+    // RENAME start start_broker
     pub(crate) fn start(
         &mut self,
         broker: i32,
@@ -443,6 +443,7 @@ impl Simulation {
     }
 
     /// Formats the leader, ISR and ELR of partition 0.
+    // RENAME state partition_state
     pub(crate) fn state(&self, topic: &str) -> String {
         let partition = self.partition(topic);
         let list = |ids: &[BrokerId]| {
@@ -495,6 +496,7 @@ impl Random {
         mixed ^ (mixed >> 31)
     }
 
+    // RENAME below next_below
     pub(crate) fn below(&mut self, bound: usize) -> usize {
         usize::try_from(self.next() % bound as u64).expect("small")
     }

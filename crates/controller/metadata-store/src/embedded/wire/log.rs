@@ -249,7 +249,6 @@ pub fn read_fetch_request(
     })
 }
 
-/// Builds the response to a fetch of the metadata log.
 #[must_use]
 pub fn fetch_response(
     request: &MetadataFetchRequest,
@@ -315,7 +314,6 @@ pub fn fetch_response(
     }
 }
 
-/// Builds a FetchSnapshot response.
 #[must_use]
 pub fn snapshot_response(
     request: &SnapshotRequest,

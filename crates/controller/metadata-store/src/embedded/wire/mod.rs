@@ -37,15 +37,10 @@ type Voters = BTreeMap<BrokerId, Endpoint>;
 /// The APIs that voters use among themselves.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Api {
-    /// Vote (52).
     Vote,
-    /// BeginQuorumEpoch (53).
     BeginQuorumEpoch,
-    /// EndQuorumEpoch (54).
     EndQuorumEpoch,
-    /// Fetch (1).
     Fetch,
-    /// FetchSnapshot (59).
     FetchSnapshot,
 }
 
@@ -179,6 +174,7 @@ pub fn to_error_code(error: QuorumError) -> ErrorCode {
 }
 
 fn from_error_code(code: i16) -> Option<QuorumError> {
+    // RENAME ALL QUORUM_ERRORS
     const ALL: [QuorumError; 8] = [
         QuorumError::Fenced,
         QuorumError::Unknown,

@@ -17,8 +17,10 @@ const fn ms(milliseconds: u64) -> Duration {
 struct SlowQuorum {
     quorum: TestQuorum,
     /// Duration of one flush on each member. Persisting a vote takes two flushes.
+    // RENAME flush flush_times
     flush: [Duration; 3],
     /// One-way network delay.
+    // RENAME delay network_delay
     delay: Duration,
 }
 
@@ -32,7 +34,7 @@ fn receiver(event: &SimEvent) -> usize {
 }
 
 impl SlowQuorum {
-    /// Runs the next timer or event.
+    // RENAME step run_next_event
     fn step(&mut self) {
         let quorum = &self.quorum;
         let timers = quorum.members.iter().enumerate().map(|(index, member)| {

@@ -38,7 +38,6 @@ fn large_commit_is_split_and_reported_in_several_batches() {
     );
 }
 
-/// Counts the existing `state` znodes of a topic.
 fn count_state_znodes(test_cluster: &ZookeeperCluster, topic: &str, partitions: i32) -> usize {
     let path = |index| format!("/brokers/topics/{topic}/partitions/{index}/state");
     let count = (0..partitions).filter(|index| test_cluster.znode(&path(*index)).is_some());

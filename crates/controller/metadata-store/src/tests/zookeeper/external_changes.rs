@@ -14,6 +14,7 @@ use crate::{Store as _, StoreEvent, Ticket};
 
 const ORDERS: &str = "/kafka-acl/Topic/orders";
 
+// RENAME create create_write
 fn create(path: &str, data: String) -> Write {
     Write::Create {
         path: format!("/a/chroot{path}"),
@@ -22,6 +23,7 @@ fn create(path: &str, data: String) -> Write {
     }
 }
 
+// RENAME entries acl_json
 fn entries(principals: &[&str]) -> String {
     let entries = principals.iter().map(|principal| {
         format!(r#"{{"principal":"{principal}","permissionType":"Allow","operation":"Read","host":"*"}}"#)

@@ -37,6 +37,7 @@ fn new_disk() -> SimDisk {
 }
 
 /// Creates a store whose log directory is on `disk`.
+// RENAME start new_store
 fn start(settings: ZookeeperSettings, disk: &SimDisk) -> Zookeeper {
     let mut store = Zookeeper::new(settings);
     store.enable_session_files(Arc::new(disk.clone()), vec!["/logs".into()]);

@@ -118,6 +118,7 @@ fn create_kafka_znodes(cluster: &mut ZookeeperCluster) {
 }
 
 /// Returns all znodes below the chroot.
+// RENAME tree all_znodes
 fn tree(cluster: &ZookeeperCluster) -> crate::ZnodeTree {
     let paths = cluster.zookeeper.paths().into_iter();
     let below = paths.filter_map(|path| {

@@ -21,6 +21,7 @@ use super::znodes::{ZnodeCache, content, paths, read_records_lenient, registrati
 pub type ZnodeTree = BTreeMap<String, (Bytes, Stat)>;
 
 /// Exists in a cluster that has started to migrate to KRaft.
+// RENAME MIGRATION MIGRATION_PATH
 const MIGRATION: &str = "/migration";
 
 /// Placeholder incarnation ID for a broker that last ran Kafka.
@@ -77,7 +78,6 @@ pub struct ImportPlan {
     pub controller_epoch: ControllerEpoch,
     /// The metadata that a Highwater controller will load.
     pub image: Image,
-    /// Whether the cluster has already been imported.
     pub is_imported: bool,
     /// Topics marked for deletion. Highwater completes the deletion.
     pub pending_deletions: Vec<String>,
@@ -177,7 +177,6 @@ fn controller_epoch(tree: &ZnodeTree) -> Result<ControllerEpoch, ImportBlocker> 
     )
 }
 
-/// Returns the names of a znode's children.
 fn child_names(tree: &ZnodeTree, parent: &str) -> Vec<String> {
     let prefix = format!("{parent}/");
     let below = tree.range(prefix.clone()..);

@@ -22,6 +22,7 @@ fn kafka_tree() -> ZnodeTree {
     include_str!("kafka-3.9.1.txt").lines().map(line).collect()
 }
 
+// RENAME put put_znode
 fn put(tree: &mut ZnodeTree, path: &str, data: &str) {
     let data = Bytes::from(data.to_owned());
     tree.entry(path.to_owned()).or_default().0 = data;

@@ -23,7 +23,6 @@ pub(crate) struct ResourcePattern {
     name: String,
 }
 
-/// One entry of an ACL znode.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) struct AclEntry {
     principal: String,

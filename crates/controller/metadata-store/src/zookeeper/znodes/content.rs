@@ -227,7 +227,6 @@ pub(crate) fn encode_topic(topic: &Topic, later: &[&PartitionRecord]) -> Bytes {
     }))
 }
 
-/// The replica assignment of a partition.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(crate) struct Assignment {
     pub(crate) replicas: Vec<BrokerId>,

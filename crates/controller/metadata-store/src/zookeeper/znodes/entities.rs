@@ -21,8 +21,10 @@ use super::paths::{
 const USER: &str = "user";
 const CLIENT: &str = "client-id";
 const IP: &str = "ip";
+// RENAME HASHES SCRAM_HASHES
 const HASHES: [Hash; 2] = [Hash::Sha256, Hash::Sha512];
 /// The quota keys of Kafka 3.9, each with a flag that is set if its value must be an integer.
+// RENAME QUOTAS QUOTA_KEYS
 const QUOTAS: [(&str, bool); 5] = [
     ("producer_byte_rate", true),
     ("consumer_byte_rate", true),
@@ -36,6 +38,7 @@ const QUOTAS: [(&str, bool); 5] = [
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) struct Entity(QuotaEntity);
 
+// RENAME Name EntityName
 type Name = Option<Arc<str>>;
 
 fn encode_name(name: &Name) -> ParseResult<String> {

@@ -97,6 +97,7 @@ pub fn secure_access(chroot: &str) -> AclPolicy {
 }
 
 /// Paths that a standby watches and reads recursively.
+// RENAME WATCHED WATCHED_PATHS
 pub(crate) const WATCHED: [&str; 6] = [
     TOPICS,
     TOPIC_CONFIGS,
@@ -107,6 +108,7 @@ pub(crate) const WATCHED: [&str; 6] = [
 ];
 /// Paths of ACLs, users and quotas. The active controller watches them too, because Kafka's tools
 /// change them directly.
+// RENAME SHARED SHARED_PATHS
 pub(crate) const SHARED: [&str; 5] = [
     ACLS,
     EXTENDED_ACLS,
@@ -115,6 +117,7 @@ pub(crate) const SHARED: [&str; 5] = [
     IP_CONFIGS,
 ];
 /// Parents of the change notifications that Kafka-compatible readers watch.
+// RENAME NOTIFICATIONS NOTIFICATION_PATHS
 pub(crate) const NOTIFICATIONS: [&str; 3] = [ACL_CHANGES, EXTENDED_ACL_CHANGES, CONFIG_CHANGES];
 
 pub(crate) fn broker_id(broker: BrokerId) -> String {

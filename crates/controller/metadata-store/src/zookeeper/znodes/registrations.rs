@@ -16,6 +16,7 @@ use super::content::{
     parse_uuid, parse_versioned, string_field, uuid_list_field, uuid_strings,
 };
 
+// RENAME endpoints endpoints_json
 fn endpoints(endpoints: &[Endpoint]) -> Value {
     let endpoints = endpoints.iter().map(|endpoint| {
         json!({
@@ -41,6 +42,7 @@ fn read_endpoints(value: &Value) -> ParseResult<Vec<Endpoint>> {
     parse_list(value, "endpoints")?.iter().map(read).collect()
 }
 
+// RENAME feature_ranges feature_ranges_json
 fn feature_ranges(features: &BTreeMap<Arc<str>, FeatureRange>) -> Value {
     let ranges = features
         .iter()

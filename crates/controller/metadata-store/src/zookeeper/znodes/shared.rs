@@ -55,6 +55,7 @@ impl AclIdGenerator {
     }
 
     /// Resumes after the highest ID of `epoch` that `image` contains.
+    // RENAME after resume
     pub(crate) fn after(epoch: ControllerEpoch, image: &Image) -> Self {
         let first = Self::new(epoch);
         let end = Uuid::from_u128(first.0 | u128::from(u64::MAX));
@@ -70,6 +71,7 @@ impl AclIdGenerator {
     }
 }
 
+// RENAME is_below is_under_path
 fn is_below(path: &str, root: &str) -> bool {
     path.strip_prefix(root)
         .is_some_and(|rest| rest.starts_with('/'))
@@ -142,6 +144,7 @@ impl ZnodeSubject {
 
     /// Checks that the znode can be parsed. A malformed znode is never overwritten, because it
     /// might deny access.
+    // RENAME check check_parsable
     fn check(&self, path: &str, node: &SharedZnode) -> Result<(), MalformedZnode> {
         let ids = &mut AclIdGenerator::new(ControllerEpoch(0));
         let read = self.reconcile(&node.data, &SecurityAndQuotas::default(), ids);
@@ -367,6 +370,7 @@ impl<'a> SharedPlan<'a> {
     }
 
     /// Updates a subject's znode to match the image, and adds a notification if it changes.
+    // RENAME put update_znode
     pub(super) fn put(
         &mut self,
         subject: &ZnodeSubject,

@@ -25,6 +25,7 @@ struct Fixture {
     image: Image,
     existing_paths: ExistingPaths,
     shared: SharedZnodes,
+    // RENAME next next_offset
     next: Offset,
 }
 
@@ -149,6 +150,7 @@ fn partition(id: u128, index: i32, replicas: &[i32]) -> Record {
     .into()
 }
 
+// RENAME change partition_change
 fn change(id: u128, index: i32) -> PartitionChangeRecord {
     PartitionChangeRecord {
         partition_id: index,

@@ -82,6 +82,7 @@ impl PlanBuilder<'_> {
     }
 
     /// Creates or overwrites a znode that is tracked in [`ExistingPaths`].
+    // RENAME put create_or_set
     fn put(&mut self, path: String, data: Bytes) {
         if self.exists(&path) {
             self.set(path, data, None);

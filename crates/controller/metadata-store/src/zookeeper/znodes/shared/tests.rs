@@ -319,7 +319,6 @@ fn legacy_user_znodes_are_migrated_to_kafka_paths() {
     assert_eq!(again, Ok(Vec::new()));
 }
 
-/// Returns a random quota entity.
 pub(in crate::zookeeper::znodes) fn random_entity(random: &mut Random) -> Vec<EntityData> {
     let all = [
         &["user", "client-id"][..],
