@@ -19,7 +19,6 @@ const DIRECT_TOPIC_LOOKUPS: [&str; 6] = [
     "transactions/markers.rs",
 ];
 
-/// Checks every source file of the workspace.
 pub(crate) fn check() -> Result<(), String> {
     let mut sources = Vec::new();
     read_sources(&root().join("crates"), &mut sources)?;

@@ -110,7 +110,6 @@ pub(crate) fn check() -> Result<(), String> {
     Err(lines.join("\n"))
 }
 
-/// Returns whether `cargo xtask codegen` generates the file.
 fn is_generated(path: &str) -> bool {
     codegen::GENERATED_DIRECTORIES
         .iter()

@@ -14,6 +14,7 @@ use crate::{CONFORMANCE, cargo_tests, codegen, layers, mutants, structure, tidy}
 type Step = fn() -> Result<(), String>;
 
 /// Number of corrupted inputs per message type and version.
+// RENAME DECODER_MUTANTS CORRUPT_INPUT_COUNT
 const DECODER_MUTANTS: &str = "10000";
 
 /// Cargo arguments for the tests that run the broker under many thread interleavings.
@@ -42,6 +43,7 @@ const CLIPPY_ARGS: [&str; 8] = [
 ];
 
 /// Number of simulated histories, which takes about two minutes on two cores.
+// RENAME HISTORIES HISTORY_COUNT
 const HISTORIES: &str = "150";
 const SIMULATION_SECONDS_MAX: &str = "1800";
 
@@ -75,6 +77,7 @@ fn simulate() -> Result<(), String> {
     ))
 }
 
+// RENAME soak run_soak_test
 fn soak() -> Result<(), String> {
     let seed = first_seed()?.to_string();
     crate::conformance(&["soak", "--minutes", "2", "--seed", &seed], &[])

@@ -11,7 +11,7 @@ use crate::Random;
 /// Wall-clock time at the start of every history: 2026-01-01.
 const WALL_START_MS: i64 = 1_767_225_600_000;
 
-/// Returns the true wall-clock time at a simulation time.
+// RENAME wall true_wall_time
 pub(crate) fn wall(simulation: Instant) -> Timestamp {
     let elapsed_ms = i64::try_from(simulation.0 / 1_000_000).unwrap_or(i64::MAX);
     Timestamp(WALL_START_MS.saturating_add(elapsed_ms))

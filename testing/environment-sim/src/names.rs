@@ -13,13 +13,11 @@ use crate::process::NodeId;
 /// How the name server of a process responds. The default responds immediately.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct NameServer {
-    /// The duration of a lookup.
     pub delay: Duration,
-    /// Whether lookups end with an error.
     pub fails: bool,
 }
 
-/// The address that a dial uses.
+/// The outcome of name resolution for a connection attempt.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Address {
     /// The result of a current lookup.
@@ -33,17 +31,18 @@ pub(crate) enum Address {
 #[derive(Clone, Copy, Debug)]
 struct Lookup {
     started: Instant,
+    // RENAME ends ends_at
     ends: Instant,
     fails: bool,
     /// Whether an earlier lookup of the name succeeded.
     is_cached: bool,
 }
 
-/// The name servers and name caches of all processes.
 #[derive(Debug, Default)]
 pub(crate) struct NameResolver {
     servers: BTreeMap<ProcessId, NameServer>,
-    /// The last lookup by process, run and host. A restart empties the cache.
+    /// The latest lookup, by process, process run (start count) and host. A restart empties the
+    /// cache.
     lookups: BTreeMap<(ProcessId, u64, String), Lookup>,
 }
 

@@ -103,12 +103,12 @@ pub(crate) struct Direction {
 impl Direction {
     /// Returns the arrival time of a packet: `at`, or later if an earlier packet is still in
     /// flight.
+    // RENAME arrival reserve_arrival_time
     pub(crate) fn arrival(&mut self, at: Instant) -> Instant {
         self.last_arrival = self.last_arrival.max(at);
         self.last_arrival
     }
 
-    /// Returns whether data is in flight.
     pub(crate) fn is_busy(&self, now: Instant) -> bool {
         self.last_arrival > now
     }
@@ -120,6 +120,7 @@ impl Direction {
 
     /// Marks this direction as busy for the transmission time of a packet, delaying all later
     /// packets.
+    // RENAME occupy occupy_for
     pub(crate) fn occupy(&mut self, now: Instant, duration: Duration) {
         self.last_arrival = self.last_arrival.max(now) + duration;
     }

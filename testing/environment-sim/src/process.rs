@@ -48,7 +48,6 @@ pub struct SimListener {
     pub has_sasl: bool,
 }
 
-/// A node to start in a simulated process.
 pub struct NodeSpec {
     /// The name in the trace. A node named `controller` runs on the control thread.
     pub name: &'static str,
@@ -75,10 +74,12 @@ pub(crate) struct RunningNode {
 }
 
 pub(crate) struct OutgoingConnection {
+    // RENAME machine state_machine
     pub(crate) machine: Peer,
     pub(crate) link: Option<LinkId>,
     /// The number of the latest connection attempt, so that the result of an abandoned one is
     /// ignored.
+    // RENAME dial dial_number
     pub(crate) dial: u64,
     /// The address of the last dial.
     pub(crate) address: Address,
@@ -103,7 +104,9 @@ pub(crate) struct Process {
     pub(crate) threads: Threads,
     /// The time that the process takes to handle each event.
     pub(crate) slowness: Duration,
+    // RENAME budget memory_budget
     pub(crate) budget: Arc<Budget>,
+    // RENAME exited exit_reason
     pub(crate) exited: Option<String>,
     /// The credentials with which this process authenticates to other processes.
     pub(crate) credentials: NodeCredentials,
@@ -115,7 +118,7 @@ impl Process {
     }
 }
 
-/// Identifies a node in one run of its process.
+/// Identifies a node within one run of its process, from a start to the next crash or exit.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) struct NodeId {
     pub(crate) process: ProcessId,
@@ -123,15 +126,16 @@ pub(crate) struct NodeId {
     pub(crate) node: usize,
 }
 
-/// An established connection.
 pub(crate) struct Link {
     pub(crate) client: NodeId,
     pub(crate) key: PeerKey,
     pub(crate) server: NodeId,
+    // RENAME machine state_machine
     pub(crate) machine: Connection,
     /// Whether the server has closed the connection, although the client may not know yet.
     pub(crate) closed: bool,
     /// Bytes that have arrived but that the connection has not read yet.
+    // RENAME unread unread_bytes
     pub(crate) unread: Vec<u8>,
     pub(crate) to_server: Direction,
     pub(crate) to_client: Direction,

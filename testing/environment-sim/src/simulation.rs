@@ -35,7 +35,6 @@ use repeats::RecordedRequest;
 pub(crate) use threads::Threads;
 pub use threads::{BlockingFlush, DiskLatency, Thread, Trigger};
 
-/// The settings of a simulation.
 #[derive(Clone, Debug)]
 pub struct SimulationSettings {
     /// Determines every random choice.
@@ -50,6 +49,7 @@ pub struct SimulationSettings {
     /// Limits for each outgoing connection.
     pub peer_limits: peers::Limits,
     /// API keys of the requests that [`Simulation::repeat_requests`] may deliver again.
+    // RENAME repeats repeatable_apis
     pub repeats: &'static [i16],
     /// Whether the trace keeps its lines in addition to their digest.
     pub keeps_trace: bool,
@@ -70,7 +70,6 @@ impl Default for SimulationSettings {
     }
 }
 
-/// An event in the simulation's queue.
 pub(crate) enum SimEvent {
     Tick(NodeId),
     /// A flush or another job is due to complete.
@@ -79,7 +78,7 @@ pub(crate) enum SimEvent {
     DiskWaitEnded(ProcessId, u64),
     /// An event that has waited for a disk or for its thread.
     Deliver(NodeId, Thread, Trigger, Event),
-    /// The outputs of a call into a node, which were delayed until its disk operations completed.
+    /// The outputs of a node callback, held back until its disk operations have completed.
     Execute(NodeId, Vec<Output>),
     /// A connection attempt reaches its destination.
     DialArrived(NodeId, PeerKey, u64),
@@ -89,9 +88,7 @@ pub(crate) enum SimEvent {
     ToClient(LinkId, Packet),
     PollPeer(NodeId, PeerKey),
     PollLink(LinkId),
-    /// A node is asked to shut down.
     Stop(NodeId),
-    /// A paused or busy process resumes.
     Resume(ProcessId),
     /// The ZooKeeper model has events that are due.
     PollZookeeper,
@@ -138,7 +135,9 @@ pub struct Simulation {
     random: Random,
     now: Instant,
     shared_now: Arc<AtomicU64>,
+    // RENAME heap event_queue
     heap: BinaryHeap<Reverse<ScheduledEvent>>,
+    // RENAME order next_order
     order: u64,
     processes: Vec<Process>,
     links: BTreeMap<LinkId, Link>,
@@ -157,6 +156,7 @@ pub struct Simulation {
 /// A node that ticks this many times without time advancing is considered to be in a busy loop.
 const TICKS_PER_INSTANT_MAX: u32 = 10_000;
 
+// RENAME START START_TIME
 const START: Instant = Instant(1_000_000_000);
 
 impl Simulation {
@@ -186,7 +186,6 @@ impl Simulation {
         }
     }
 
-    /// Returns the current simulation time.
     #[must_use]
     pub fn now(&self) -> Instant {
         self.now
@@ -198,7 +197,6 @@ impl Simulation {
         crate::clock::wall(self.now)
     }
 
-    /// Returns the number of events handled so far.
     #[must_use]
     pub fn event_count(&self) -> u64 {
         self.event_count
@@ -209,7 +207,6 @@ impl Simulation {
         &self.trace
     }
 
-    /// Adds a line to the trace.
     pub fn note(&mut self, text: fmt::Arguments<'_>) {
         self.trace.line(self.now, &text);
     }
@@ -465,7 +462,8 @@ impl Simulation {
         });
     }
 
-    /// Delivers an event that is not the outcome of a call or a job.
+    /// Delivers an event other than the response to a call or the completion of a job.
+    // RENAME on deliver_event
     fn on(&mut self, id: NodeId, event: Event) {
         let (thread, trigger) = match event {
             Event::Disconnected(_) => (Thread::Request, Trigger::Disconnect),

@@ -25,6 +25,7 @@ impl Trace {
         }
     }
 
+    // RENAME line add_line
     pub(crate) fn line(&mut self, now: Instant, text: &fmt::Arguments<'_>) {
         self.line.clear();
         let micros = now.0 / 1_000;
@@ -49,7 +50,6 @@ impl Trace {
         &self.lines
     }
 
-    /// Returns a digest of all lines.
     #[must_use]
     pub fn digest(&self) -> u64 {
         self.digest
@@ -68,6 +68,7 @@ impl Trace {
 }
 
 /// Mixes bytes into a digest, eight at a time.
+// RENAME digest update_digest
 pub(crate) fn digest(start: u64, bytes: &[u8]) -> u64 {
     let mix = |digest: u64, word: u64| {
         (digest.rotate_left(29) ^ word).wrapping_mul(0x9e37_79b9_7f4a_7c15)

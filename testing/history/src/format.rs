@@ -44,7 +44,6 @@ impl Value {
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct ConsumedRecord(pub i64, pub Value);
 
-/// An operation that a client invokes.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Operation {
@@ -62,7 +61,6 @@ pub enum Operation {
         first: u64,
         count: u32,
     },
-    /// Fetches records.
     Poll {
         topic: Arc<str>,
         partition: i32,
@@ -81,9 +79,7 @@ pub enum Operation {
         /// The first offset to keep.
         below: i64,
     },
-    /// Joins a consumer group.
     Join { group: Arc<str> },
-    /// Commits an offset for a group.
     Commit {
         group: Arc<str>,
         topic: Arc<str>,
@@ -98,7 +94,6 @@ pub enum Operation {
     },
 }
 
-/// The result of a successful operation.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Outcome {
@@ -108,7 +103,6 @@ pub enum Outcome {
         /// `acks=0`.
         base_offset: Option<i64>,
     },
-    /// The result of a poll.
     Polled {
         /// The records in the order of delivery.
         records: Vec<ConsumedRecord>,
@@ -117,12 +111,10 @@ pub enum Outcome {
         /// The log start offset in the response, or -1 if unknown.
         log_start: i64,
     },
-    /// The result of an end offset query.
     Ended {
         /// The offset after the last record.
         offset: i64,
     },
-    /// The records were deleted.
     Deleted {
         /// The log start offset in the response.
         log_start: i64,
@@ -134,9 +126,7 @@ pub enum Outcome {
         /// The assigned partitions.
         owned: Vec<(Arc<str>, i32)>,
     },
-    /// The offset was committed.
     Committed,
-    /// A group's committed offset.
     Offset {
         /// -1 if the group has not committed an offset.
         offset: i64,
@@ -147,9 +137,7 @@ pub enum Outcome {
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum ClientEvent {
-    /// The operation was invoked.
     Invoke(Operation),
-    /// The operation succeeded.
     Ok(Outcome),
     /// The operation failed and will never take effect.
     Fail(String),
@@ -172,7 +160,6 @@ pub struct Entry {
     pub event: ClientEvent,
 }
 
-/// Writes a history as JSON lines.
 pub fn write(entries: &[Entry], mut to: impl Write) -> io::Result<()> {
     for entry in entries {
         serde_json::to_writer(&mut to, entry)?;

@@ -6,7 +6,6 @@ use std::collections::BTreeMap;
 use tracing::{Event, Subscriber};
 use tracing_subscriber::layer::{Context, Layer};
 
-/// The names of the counted events.
 pub(crate) const BRANCHES: [&str; 21] = [
     "a log is recovered",
     "recovery truncates a log",

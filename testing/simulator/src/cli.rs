@@ -72,9 +72,13 @@ fn available_cores() -> usize {
 #[derive(Default)]
 struct Summary {
     histories: u64,
+    // RENAME events event_counts
     events: Vec<u64>,
+    // RENAME acknowledged acknowledged_counts
     acknowledged: Vec<u64>,
+    // RENAME leaderships leader_epoch_counts
     leaderships: Vec<u64>,
+    // RENAME faults fault_counts
     faults: Vec<u64>,
     simulated: Duration,
     /// For each history with lasting faults: the longest write latency, and the seed.
@@ -175,6 +179,7 @@ fn new_seed() -> u64 {
     now.map_or(1, |now| now.as_secs()) * 1_000_000
 }
 
+// RENAME run_many run_histories
 fn run_many(options: &Options, from: u64) -> Summary {
     let start = Instant::now();
     let next = AtomicU64::new(0);
@@ -286,6 +291,7 @@ fn print_summary(summary: &mut Summary, edition: u32, elapsed: Duration) -> Vec<
     unreached
 }
 
+// RENAME run_one run_single_seed
 fn run_one(edition: u32, seed: u64, trace: Option<&str>) -> Result<(), String> {
     let plan = Plan::from_edition(edition, seed);
     print!("{plan}");
@@ -350,7 +356,6 @@ fn execute(options: &Options) -> Result<(), String> {
     }
 }
 
-/// The entry point of the `sim` binary.
 #[must_use]
 pub fn main() -> ExitCode {
     match execute(&Options::parse()) {

@@ -25,7 +25,6 @@ use crate::previous_release::PreviousReleaseNode;
 /// The size and configuration of a cluster.
 #[derive(Clone, Debug)]
 pub struct ClusterSettings {
-    /// Number of nodes.
     pub nodes: usize,
     /// `server.properties` lines for all nodes, appended to the generated ID, listener and
     /// directory settings.
@@ -49,7 +48,6 @@ struct Member {
     memory_store: Option<Memory>,
 }
 
-/// A simulated cluster.
 pub struct Cluster {
     pub simulation: Simulation,
     members: Vec<Member>,
@@ -61,7 +59,7 @@ pub struct Cluster {
 pub(crate) const PORT: u16 = 9092;
 const CONTROLLER_PORT: u16 = 9093;
 const DATA: &str = "/data";
-/// The cluster ID used with metadata stores that do not persist a cluster ID.
+/// The cluster ID to use if the metadata store does not persist one.
 const CLUSTER_ID: Uuid = Uuid::from_u128(0x6d65_6d6f_7279_0000_0000_0000_0000_0001);
 
 fn host(member: usize) -> String {
@@ -79,7 +77,7 @@ fn controller_id(member: usize) -> BrokerId {
     BrokerId(i32::try_from(member).unwrap_or(0) + 101)
 }
 
-/// Returns the value of `controller.quorum.voters`, with consecutive IDs from `first`.
+/// Returns the value of `controller.quorum.voters`, with consecutive IDs from `first_id`.
 fn voters(first_id: usize, controllers: usize) -> String {
     let voter = |voter| format!("{}@{}:{CONTROLLER_PORT}", first_id + voter, host(voter));
     (0..controllers).map(voter).collect::<Vec<_>>().join(",")
@@ -293,7 +291,6 @@ impl Cluster {
         *properties = properties.replace(&old_line, &new_line);
     }
 
-    /// Returns the number of nodes.
     #[must_use]
     pub fn len(&self) -> usize {
         self.members.len()
@@ -450,7 +447,6 @@ impl Cluster {
         Ok(())
     }
 
-    /// Crashes a node.
     pub fn crash(&mut self, member: usize, crash: Crash) {
         // Drop the node first, so that it cannot write to the disk after the crash.
         self.members[member].broker = None;
@@ -460,6 +456,7 @@ impl Cluster {
         self.simulation.crash(self.process(member), crash);
     }
 
+    // RENAME leave_store leave_memory_store
     fn leave_store(&self, member: usize) {
         if let Some(store) = &self.members[member].memory_store {
             store.leave(self.simulation.now());
@@ -467,6 +464,7 @@ impl Cluster {
     }
 
     /// Cleans up after a node whose process exited on its own, and returns the exit reason.
+    // RENAME reap reap_exited_node
     pub fn reap(&mut self, member: usize) -> Option<String> {
         let reason = self.simulation.exited(self.process(member))?.to_owned();
         let exited = &mut self.members[member];

@@ -22,6 +22,7 @@ pub type ConnectionLimits = (usize, usize, BTreeMap<String, usize>);
 /// The requests and connection limits recorded for all nodes.
 #[derive(Debug, Default)]
 pub struct NodeObservations {
+    // RENAME handled handled_requests
     handled: Mutex<Vec<HandledRequest>>,
     limits: Mutex<BTreeMap<(usize, &'static str), ConnectionLimits>>,
     rates: Mutex<BTreeMap<(usize, &'static str), ConnectionRates>>,

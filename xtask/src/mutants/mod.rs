@@ -31,6 +31,7 @@ use transactions::TRANSACTIONS;
 const SWITCH_VARIABLE: &str = "HIGHWATER_MUTANT";
 /// Maximum number of histories (seeded simulation runs) per bug. Most bugs are found within ten;
 /// the hardest needs about 200.
+// RENAME HISTORIES HISTORIES_MAX
 const HISTORIES: &str = "400";
 /// Number of histories to run with no bug enabled.
 const BASELINE_HISTORIES: &str = "50";
@@ -156,6 +157,7 @@ fn switch_expression(number: usize) -> String {
 /// the bugs are recompiled. Artifacts are hard-linked, except for fingerprints and dep-info files,
 /// which Cargo overwrites in place.
 fn reuse_build_artifacts(tree: &Path) -> Result<(), String> {
+    // RENAME COPY COPY_SCRIPT
     const COPY: &str = "cp -al \"$1/build\" \"$2/\" && cp -a \"$1/.fingerprint\" \"$2/\" && cp \
                         \"$1\"/deps/*.d \"$2/deps/\" && find \"$1/deps\" -name '*.r*' -o -name \
                         '*.so' | xargs cp -l -t \"$2/deps\"";
@@ -228,7 +230,7 @@ fn remove_stale_files(tree: &Path, directory: &Path, listed: &BTreeSet<&str>) {
         if path.is_dir() {
             remove_stale_files(tree, &path, listed);
         } else if name.is_some_and(|name| !listed.contains(name)) {
-            // If a stale file matters, the build reports it.
+            // Errors are ignored: if a leftover file matters, the build will fail and report it.
             let _ = fs::remove_file(&path);
         }
     }

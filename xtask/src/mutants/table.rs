@@ -4,7 +4,6 @@
 //! In a replacement, `MUTATED` expands to an expression that is true if the bug is enabled. This
 //! lets all bugs share one build.
 
-/// A text replacement in a source file.
 pub(super) struct Edit {
     /// Path relative to `crates`.
     pub(super) file: &'static str,
@@ -14,7 +13,6 @@ pub(super) struct Edit {
     pub(super) replace: &'static str,
 }
 
-/// A planted bug.
 pub(super) struct Mutant {
     /// Description of the faulty behaviour.
     pub(super) name: &'static str,

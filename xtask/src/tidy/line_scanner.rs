@@ -26,7 +26,6 @@ pub(super) struct LineScanner {
 }
 
 impl LineScanner {
-    /// Scans the next line of the file.
     pub(super) fn scan<'a>(&mut self, line: &'a str) -> LineSyntax<'a> {
         let mut rest = line.trim();
         let mut syntax = LineSyntax::default();

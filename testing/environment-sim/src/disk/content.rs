@@ -12,7 +12,9 @@ use std::ops::Range;
 
 use crate::Random;
 
+// RENAME PAGE PAGE_BYTES
 const PAGE: usize = 4096;
+// RENAME SECTOR SECTOR_BYTES
 const SECTOR: usize = 512;
 
 /// The originally written value of each corrupted byte, by position.
@@ -32,17 +34,19 @@ pub(crate) struct Content {
     current: Vec<u8>,
     durable: Vec<u8>,
     /// The unflushed pages, each with the version of its last write.
+    // RENAME dirty dirty_pages
     dirty: BTreeMap<usize, u64>,
     /// Pages that a failed flush has marked clean although they are not durable.
+    // RENAME lost lost_pages
     lost: BTreeSet<usize>,
     version: u64,
     durable_version: u64,
-    /// The lowest position that has changed since the last call to `changes`.
+    /// The lowest position that has changed since the last call to `take_changes`.
     changed_from: usize,
-    /// The corruption in `current` that has not been overwritten.
+    /// The original values of the corrupted bytes in `current` that have not been overwritten.
     originals: OriginalBytes,
-    /// The original values of the corrupted bytes in `durable`. Overwritten corruption can reappear
-    /// in a crash until the overwrite is flushed.
+    /// The original values of the corrupted bytes in `durable`. If a write replaces corrupt bytes
+    /// but is not flushed, a crash can bring the corruption back.
     durable_originals: OriginalBytes,
 }
 
@@ -222,6 +226,7 @@ impl Content {
 
     /// Returns the lowest position that may have changed since the last call, and the content
     /// without injected corruption.
+    // RENAME changes take_changes
     pub(crate) fn changes(&mut self) -> (usize, Cow<'_, [u8]>) {
         let from = std::mem::replace(&mut self.changed_from, usize::MAX);
         if self.originals.is_empty() {
@@ -234,12 +239,11 @@ impl Content {
         (from, Cow::Owned(bytes))
     }
 
-    /// Makes the next call to `changes` report the whole file as changed.
+    /// Makes the next call to `take_changes` report the whole file as changed.
     pub(crate) fn mark_all_changed(&mut self) {
         self.changed_from = 0;
     }
 
-    /// Returns the position of the first corrupted byte.
     pub(crate) fn first_corruption(&self) -> Option<usize> {
         self.originals.keys().next().copied()
     }

@@ -20,12 +20,9 @@ pub struct DiskDelay {
     pub flush: Duration,
 }
 
-/// A kind of silent data corruption.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum DiskCorruption {
-    /// One bit is flipped.
     BitFlip {
-        /// The position of the byte.
         position: u64,
         /// The bit index, from 0 to 7.
         bit: u8,
@@ -55,6 +52,7 @@ pub struct DiskCopy {
 
 impl State {
     /// Charges the delay of an operation, and fails it if a matching fault was injected.
+    // RENAME check apply_faults
     pub(super) fn check(&mut self, operation: DiskOperation, path: &str) -> io::Result<()> {
         self.pending_delay += self.delay.operation;
         if let (DiskOperation::Write, Some(activity)) = (operation, &mut self.activity) {
@@ -179,7 +177,6 @@ impl SimDisk {
         files.any(|(_, file)| file.is_some_and(|file| state.contents[file].has_lost_pages()))
     }
 
-    /// Takes a backup of the disk.
     #[must_use]
     pub fn copy(&self) -> DiskCopy {
         let state = self.state();

@@ -12,7 +12,6 @@ use environment::File;
 use super::content::Snapshot;
 use super::{DiskOperation, State};
 
-/// An open file of a [`super::SimDisk`].
 pub struct SimFile {
     state: Arc<Mutex<State>>,
     file: usize,
@@ -21,7 +20,6 @@ pub struct SimFile {
     read_failure: OnceLock<io::ErrorKind>,
 }
 
-/// A flush in progress.
 #[derive(Debug)]
 pub(crate) struct PendingFlush {
     snapshot: Snapshot,

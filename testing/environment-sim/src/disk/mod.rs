@@ -20,7 +20,6 @@ pub(crate) use file::PendingFlush;
 pub use file::SimFile;
 use tree::{Child, Tree};
 
-/// The kind of a crash.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Crash {
     /// Only the process dies, so all written data survives.
@@ -51,7 +50,6 @@ pub struct DiskFault {
     pub operation: DiskOperation,
     /// The fault applies only to paths that contain this string.
     pub path_contains: String,
-    /// The error to return.
     pub error: io::ErrorKind,
     /// Number of operations that fail.
     pub times: u32,
@@ -80,9 +78,12 @@ pub(crate) struct State {
     /// Chooses where a torn write ends.
     random: Random,
     capacity: u64,
+    // RENAME used used_bytes
     used: u64,
     locks: Vec<String>,
+    // RENAME boots boot_count
     boots: u64,
+    // RENAME mounts mount_count
     mounts: u64,
     /// Number of times that a log segment was truncated, renamed or removed.
     truncation_count: u64,
@@ -147,7 +148,8 @@ fn path_components(path: &Path) -> Vec<String> {
         .collect()
 }
 
-/// The default capacity, 1 TiB.
+/// 1 TiB.
+// RENAME CAPACITY DEFAULT_CAPACITY
 const CAPACITY: u64 = 1 << 40;
 
 fn path_to_string(path: &Path) -> String {

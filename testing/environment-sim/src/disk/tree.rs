@@ -23,6 +23,7 @@ struct Dir {
 }
 
 impl Dir {
+    // RENAME change modify_entries
     fn change(&mut self, change: impl FnOnce(&mut Names)) {
         self.history.push(self.names.clone());
         change(&mut self.names);
@@ -43,6 +44,7 @@ impl Default for Tree {
     }
 }
 
+// RENAME split split_parent
 fn split(path: &[String]) -> io::Result<(&[String], &String)> {
     path.split_last()
         .map(|(name, dir)| (dir, name))

@@ -14,7 +14,6 @@ use crate::names::Address;
 use crate::network::Destination;
 use crate::process::{LinkId, NodeId, OutgoingConnection};
 
-/// Formats the outcome of a call for the trace.
 fn format_outcome(outcome: &Result<Response, CallError>) -> String {
     match outcome {
         Ok(response) => {
@@ -44,6 +43,7 @@ pub(super) fn take_next_chunk(writer: &FrameWriter, mut advance: impl FnMut(u64)
 }
 
 impl Simulation {
+    // RENAME call start_call
     pub(super) fn call(&mut self, id: NodeId, call: Call) {
         let (now, limits) = (self.local_instant(id.process), self.peer_limits.clone());
         let Some(running) = self.node(id) else { return };
@@ -238,6 +238,7 @@ impl Simulation {
     }
 
     /// Returns the running node that listens on a peer's endpoint.
+    // RENAME listener_of find_listening_node
     pub(super) fn listener_of(&self, key: &PeerKey) -> Option<NodeId> {
         let mut processes = self.processes.iter().enumerate();
         processes.find_map(|(process, candidate)| {
@@ -253,7 +254,8 @@ impl Simulation {
         })
     }
 
-    /// Returns the machine of a peer's host. A machine's host name is the name of its process.
+    /// Returns the process that runs on a peer's host. Host names equal process names.
+    // RENAME machine_of find_host_process
     fn machine_of(&self, key: &PeerKey) -> Option<crate::ProcessId> {
         let index = self
             .processes

@@ -11,7 +11,6 @@ use crate::{
 };
 
 impl Simulation {
-    /// Replaces the network's latency and fault rates.
     pub fn set_network(&mut self, network: NetworkSettings) {
         self.settings.network = network;
     }
@@ -151,7 +150,6 @@ impl Simulation {
         self.poll_ready_connections();
     }
 
-    /// Offsets the wall clock of a process by `error_ms`.
     pub fn set_wall_error_ms(&mut self, id: ProcessId, error_ms: i64) {
         self.process(id).clock.set_wall_error_ms(error_ms);
         self.trace.line(
@@ -243,7 +241,6 @@ impl Simulation {
         self.process(id).disk.remount(&mut random);
     }
 
-    /// Deletes a file from the disk of a stopped process.
     pub fn lose_file(&mut self, id: ProcessId, path: &Path) -> std::io::Result<()> {
         self.trace.line(
             self.now,

@@ -123,6 +123,7 @@ impl Simulation {
     }
 
     /// Schedules the delivery of a packet, splitting it further if the bandwidth is limited.
+    // RENAME dispatch transmit_packet
     pub(super) fn dispatch(&mut self, id: LinkId, toward: Destination, payload: Packet) {
         match (self.time_per_byte(id, toward), payload) {
             (Some(time_per_byte), Packet::Bytes(mut bytes)) => {

@@ -94,7 +94,6 @@ impl Simulation {
         self.poll_ready_connections();
     }
 
-    /// Crashes a process or its whole machine.
     pub fn crash(&mut self, id: ProcessId, crash: Crash) {
         self.trace.line(
             self.now,

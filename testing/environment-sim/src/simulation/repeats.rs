@@ -9,16 +9,15 @@ use crate::ProcessId;
 use crate::network::{Destination, Packet};
 use crate::process::{LinkId, NodeId};
 
-/// A request that a server has received.
 pub(super) struct RecordedRequest {
     client: ProcessId,
     key: PeerKey,
     bytes: Bytes,
 }
 
-/// Maximum number of recorded requests.
 const RECORDED_REQUESTS_MAX: usize = 32;
-/// A run number that no process has, so that the response is discarded.
+/// A process run number that is never assigned, so that the response to a repeated request is
+/// discarded.
 const NO_RUN: u64 = u64::MAX;
 
 impl Simulation {

@@ -86,6 +86,7 @@ impl Node for NumberStore {
 
 #[derive(Default)]
 struct ClientStats {
+    // RENAME next last_number
     next: u64,
     acknowledged: BTreeSet<u64>,
     errors: BTreeMap<String, u32>,
@@ -93,6 +94,7 @@ struct ClientStats {
 
 /// Writes consecutive numbers, three at a time.
 struct Client {
+    // RENAME written stats
     written: Arc<Mutex<ClientStats>>,
 }
 
@@ -153,7 +155,9 @@ impl Node for Client {
 
 struct History {
     simulation: Simulation,
+    // RENAME register server_process
     register: ProcessId,
+    // RENAME written stats
     written: Arc<Mutex<ClientStats>>,
 }
 

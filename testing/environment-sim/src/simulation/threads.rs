@@ -58,6 +58,7 @@ impl DiskLatency {
 
     /// Returns the latency of a disk whose writes go to the page cache without delay.
     #[must_use]
+    // RENAME of_flushes with_flush_time
     pub const fn of_flushes(flush: Duration) -> Self {
         let write = Duration::ZERO;
         Self { write, flush }
@@ -76,15 +77,12 @@ pub enum Trigger {
     Request(i16),
     /// The response to a call on this lane, or its failure.
     Response(Lane),
-    /// A timer.
     Tick,
     /// The completion of a flush or a job.
     Completion,
-    /// A ZooKeeper event.
     Zookeeper,
     /// The end of an accepted connection.
     Disconnect,
-    /// A shutdown request.
     Stop,
 }
 
@@ -96,7 +94,6 @@ pub struct BlockingFlush {
     pub node: String,
     /// The thread that waited.
     pub thread: Thread,
-    /// The reason for the call.
     pub trigger: Trigger,
     /// The flushed files and directories, in order.
     pub paths: Vec<String>,
@@ -112,6 +109,7 @@ pub(super) struct OperationCounts {
 }
 
 impl OperationCounts {
+    // RENAME of from_activity
     pub(super) fn of(activity: &DiskActivity) -> Self {
         Self {
             writes: activity.writes,
@@ -124,14 +122,16 @@ impl OperationCounts {
 struct DiskWait {
     until: Instant,
     operations: OperationCounts,
+    // RENAME blocks blocked_thread
     blocks: Option<Thread>,
+    // RENAME then continuation
     then: SimEvent,
 }
 
-/// The state of the threads of one process.
 #[derive(Default)]
 pub(crate) struct Threads {
     latency: DiskLatency,
+    // RENAME next_wait next_wait_id
     next_wait: u64,
     waits: BTreeMap<u64, DiskWait>,
     /// The blocked threads, each with its queued work.
@@ -236,7 +236,8 @@ impl Simulation {
         self.deliver(id, lane_thread(lane), Trigger::Response(lane), event);
     }
 
-    /// Handles a request. The response is an output of the call, so it waits for the disk too.
+    /// Handles a request. Like the node's other outputs, the response is held back until the disk
+    /// operations made while handling the request have completed.
     pub(super) fn handle_request(
         &mut self,
         id: NodeId,
@@ -264,6 +265,7 @@ impl Simulation {
     }
 
     /// Calls a node on a free thread, and executes its outputs when its disk operations have ended.
+    // RENAME enter run_on_thread
     pub(super) fn enter(
         &mut self,
         id: NodeId,

@@ -13,7 +13,6 @@ use crate::{ProcessId, SimZookeeper, SimZookeeperSettings, ZookeeperClientId};
 pub(super) struct ZookeeperState {
     ensemble: SimZookeeper,
     nodes: BTreeMap<ZookeeperClientId, NodeId>,
-    /// When the next poll is scheduled.
     next_poll_at: Instant,
 }
 

@@ -20,6 +20,7 @@ const RECONNECT_BACKOFF: (Duration, Duration) =
 /// A client's view of its session.
 #[derive(Debug)]
 pub(super) struct Client {
+    // RENAME number session_number
     pub(super) number: SessionNumber,
     settings: ZookeeperClientSettings,
     session: Option<i64>,
@@ -33,7 +34,8 @@ pub(super) struct Client {
     zxid: i64,
     /// The client is partitioned from the ensemble until this time.
     partitioned_until: Instant,
-    /// The latest dial. Earlier ones are ignored.
+    /// The number of the latest connection attempt. The results of earlier attempts are ignored.
+    // RENAME dial latest_dial
     dial: ConnectionNumber,
 }
 
@@ -58,6 +60,7 @@ impl Client {
 }
 
 impl SimZookeeper {
+    // RENAME open open_session
     pub(super) fn open(
         &mut self,
         id: ZookeeperClientId,
@@ -87,6 +90,7 @@ impl SimZookeeper {
         self.dial_after(id, (Duration::ZERO, Duration::from_millis(1)));
     }
 
+    // RENAME close close_session
     pub(super) fn close(&mut self, id: ZookeeperClientId, number: SessionNumber) {
         if self
             .clients
@@ -112,6 +116,7 @@ impl SimZookeeper {
         }
     }
 
+    // RENAME submit submit_operation
     pub(super) fn submit(
         &mut self,
         id: ZookeeperClientId,

@@ -29,12 +29,10 @@ use tree::{Tree, ValidatedChange};
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct ZookeeperClientId(pub u64);
 
-/// The settings of the ZooKeeper model.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct SimZookeeperSettings {
     /// Determines every random choice.
     pub seed: u64,
-    /// Number of servers.
     pub servers: usize,
     /// `tickTime`. Sessions expire on ticks, and their timeout is limited to between 2 and 20
     /// ticks.
@@ -65,7 +63,6 @@ impl Default for SimZookeeperSettings {
 type ConnectionNumber = u64;
 
 enum ModelEvent {
-    /// A request arrives at its server.
     RequestAtServer(ConnectionNumber, server::Request),
     /// A forwarded request arrives at the leader.
     RequestAtLeader(ConnectionNumber),
@@ -73,9 +70,7 @@ enum ModelEvent {
     ApplyTransaction(usize),
     /// A message arrives at its client.
     MessageAtClient(ConnectionNumber, server::Message),
-    /// A client tries to connect to a server.
     Dial(ZookeeperClientId, ConnectionNumber),
-    /// A client's read timeout fires.
     ReadTimeout(ZookeeperClientId, ConnectionNumber),
     /// A session may be due to expire.
     SessionTimeout(i64),
@@ -106,9 +101,11 @@ impl Ord for ScheduledEvent {
 
 /// A simulated ZooKeeper ensemble and its clients.
 pub struct SimZookeeper {
+    // RENAME model settings
     model: SimZookeeperSettings,
     random: Random,
     now: Instant,
+    // RENAME heap event_queue
     heap: BinaryHeap<Reverse<ScheduledEvent>>,
     order: u64,
     /// The leader's tree, with all transactions applied.
@@ -159,7 +156,6 @@ impl SimZookeeper {
         }
     }
 
-    /// Handles a request from a client's node.
     pub fn request(&mut self, now: Instant, client: ZookeeperClientId, request: ZookeeperRequest) {
         self.advance(now);
         match request {
@@ -169,7 +165,6 @@ impl SimZookeeper {
         }
     }
 
-    /// Returns the time of the next event.
     #[must_use]
     pub fn next_event(&self) -> Instant {
         if !self.client_events.is_empty() {
@@ -282,6 +277,7 @@ impl SimZookeeper {
     }
 
     /// Changes [`SimZookeeperSettings::breaks_one_in`].
+    // RENAME set_breaks set_break_frequency
     pub fn set_breaks(&mut self, one_in: u64) {
         self.model.breaks_one_in = one_in;
     }

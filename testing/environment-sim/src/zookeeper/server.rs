@@ -11,7 +11,6 @@ use types::Instant;
 use super::tree::{Tree, ValidatedChange};
 use super::{ConnectionNumber, ModelEvent, SimZookeeper, ZookeeperClientId};
 
-/// A request from a client to its server.
 #[derive(Clone, Debug)]
 pub(super) enum Request {
     /// The first request on a connection: the session to resume (`None` for a new one) and the
@@ -21,7 +20,6 @@ pub(super) enum Request {
     Close,
 }
 
-/// A message from a server to its client.
 #[derive(Clone, Debug)]
 pub(super) enum Message {
     Attached(i64, Duration),
@@ -42,6 +40,7 @@ struct Watch {
 pub(super) struct Server {
     pub(super) tree: Tree,
     /// Number of transactions in the log that this server has applied.
+    // RENAME applied applied_count
     applied: usize,
     /// The earliest time at which the next transaction can be applied.
     applies_at: Instant,
@@ -80,7 +79,9 @@ pub(super) struct Link {
     /// is sent when this server has applied the given zxid.
     forwarded: Option<(Request, Option<(i64, Message)>)>,
     /// The latest arrival time in each direction, which keeps messages in order.
+    // RENAME last_in last_request_arrival
     last_in: Instant,
+    // RENAME last_out last_response_arrival
     last_out: Instant,
 }
 
@@ -134,6 +135,7 @@ impl SimZookeeper {
     }
 
     /// Serves a connection's queued requests, stopping at the first that must go to the leader.
+    // RENAME serve serve_requests
     fn serve(&mut self, connection: ConnectionNumber) {
         while let Some(link) = self.links.get_mut(&connection) {
             if link.forwarded.is_some() {
@@ -249,6 +251,7 @@ impl SimZookeeper {
         }
     }
 
+    // RENAME attach attach_session
     fn attach(
         &mut self,
         connection: ConnectionNumber,
@@ -434,7 +437,6 @@ impl SimZookeeper {
         }
     }
 
-    /// Delivers a message to its client.
     pub(super) fn on_message_at_client(&mut self, connection: ConnectionNumber, message: Message) {
         let Some(link) = self.links.get(&connection) else {
             return;

@@ -17,6 +17,7 @@ const B: ZookeeperClientId = ZookeeperClientId(2);
 struct Fixture {
     ensemble: SimZookeeper,
     now: Instant,
+    // RENAME next last_operation_id
     next: u64,
     events: Vec<(ZookeeperClientId, ZookeeperEvent)>,
 }
@@ -100,6 +101,7 @@ impl Fixture {
         panic!("{id:?} never ends");
     }
 
+    // RENAME states session_states
     fn states(&self, client: ZookeeperClientId) -> Vec<SessionState> {
         let states = self
             .events

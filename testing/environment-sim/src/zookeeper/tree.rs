@@ -9,6 +9,7 @@ use environment::{Change, Stat, Write, ZookeeperError};
 struct Znode {
     data: Bytes,
     stat: Stat,
+    // RENAME names child_names
     names: BTreeSet<String>,
     /// Number of children ever created, which is the next sequence number.
     children_created: i32,
@@ -61,6 +62,7 @@ impl Tree {
         self.nodes.keys()
     }
 
+    // RENAME owned_by ephemerals_owned_by
     pub(super) fn owned_by(&self, session: i64) -> Vec<String> {
         let owned = self
             .nodes

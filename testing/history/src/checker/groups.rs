@@ -14,7 +14,9 @@ struct Commits {
     /// Whether a client has tried to commit a lower offset than before. The committed offset may
     /// then decrease.
     was_rewound: bool,
+    // RENAME acknowledged highest_acknowledged
     acknowledged: Option<i64>,
+    // RENAME read highest_fetched
     read: Option<i64>,
 }
 
@@ -70,12 +72,14 @@ impl Groups {
         commits.requested.insert(offset);
     }
 
+    // RENAME acknowledge acknowledge_commit
     pub(super) fn acknowledge(&mut self, group: &Arc<str>, key: &PartitionKey, offset: i64) {
         let commits = self.commits(group, key);
         commits.acknowledged = commits.acknowledged.max(Some(offset));
     }
 
     /// Returns the highest acknowledged commit, or -1 if there is none.
+    // RENAME acknowledged acknowledged_offset
     pub(super) fn acknowledged(&mut self, group: &Arc<str>, key: &PartitionKey) -> i64 {
         self.commits(group, key).acknowledged.unwrap_or(-1)
     }

@@ -92,7 +92,8 @@ pub enum AnomalyKind {
 }
 
 impl AnomalyKind {
-    /// Returns whether the anomaly is a violation even if committed records may be lost.
+    /// Returns whether the anomaly counts as a violation even in a run that is allowed to lose
+    /// committed records.
     fn applies_despite_data_loss(self) -> bool {
         !matches!(
             self,
@@ -108,7 +109,6 @@ impl AnomalyKind {
     }
 }
 
-/// A violation found in a history.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct Anomaly {
     pub kind: AnomalyKind,
@@ -123,7 +123,6 @@ impl fmt::Display for Anomaly {
     }
 }
 
-/// The result of checking a history.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Report {
     pub anomalies: Vec<Anomaly>,
@@ -131,8 +130,8 @@ pub struct Report {
     pub acknowledged: u64,
     /// Number of records read by all clients.
     pub read: u64,
-    /// Longest time in nanoseconds between the acknowledgement of a record and the start of a poll
-    /// that did not see it.
+    /// Longest visibility lag in nanoseconds: the time from a record's acknowledgement to the start
+    /// of a poll that still did not see it.
     pub worst_lag: u64,
 }
 
@@ -146,7 +145,6 @@ impl Report {
     }
 }
 
-/// A topic name and a partition index.
 pub(crate) type PartitionKey = (Arc<str>, i32);
 
 pub(crate) struct PartitionName<'a>(pub(crate) &'a PartitionKey);

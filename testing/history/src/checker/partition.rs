@@ -6,7 +6,6 @@ use std::sync::Arc;
 use super::{AnomalyKind, Guarantees, PartitionKey, PartitionName, Report};
 use crate::{ConsumedRecord, Value};
 
-/// The state of a sent value.
 #[derive(Clone, Copy, Default)]
 struct SentValue {
     idempotent: bool,
@@ -14,7 +13,6 @@ struct SentValue {
     possible_writes: u32,
 }
 
-/// An acknowledged send.
 pub(super) struct AcknowledgedSend {
     pub(super) producer: u32,
     pub(super) first: u64,
@@ -47,6 +45,7 @@ pub(super) struct Partition {
     /// The acknowledged values that must survive, with the time of acknowledgement.
     acknowledged: BTreeMap<i64, (Value, u64)>,
     /// The first value read or acknowledged at each offset, with the time.
+    // RENAME read first_observed
     read: BTreeMap<i64, (Value, u64)>,
     first_offsets: BTreeMap<Value, i64>,
     latest_by_producer: BTreeMap<u32, (u64, i64)>,
@@ -54,11 +53,11 @@ pub(super) struct Partition {
     /// The highest offset in a deletion request, or `i64::MAX` if retention applies.
     deleted_below: i64,
     clients: BTreeMap<Arc<str>, ClientState>,
+    // RENAME reported reported_anomalies
     reported: BTreeSet<(AnomalyKind, i64)>,
 }
 
 impl Partition {
-    /// Returns the offset after the highest acknowledged record.
     pub(super) fn acknowledged_end(&self) -> i64 {
         self.acknowledged_end
     }
@@ -75,6 +74,7 @@ impl Partition {
         }
     }
 
+    // RENAME fail fail_send
     pub(super) fn fail(&mut self, producer: u32, first: u64, count: u32) {
         for seq in first..first + u64::from(count) {
             if let Some(sent) = self.sent.get_mut(&Value(producer, seq)) {
@@ -83,6 +83,7 @@ impl Partition {
         }
     }
 
+    // RENAME acknowledge acknowledge_send
     pub(super) fn acknowledge(
         &mut self,
         key: &PartitionKey,
@@ -167,7 +168,6 @@ impl Partition {
         }
     }
 
-    /// Checks the records that a poll returned.
     pub(super) fn check_poll(
         &mut self,
         key: &PartitionKey,
@@ -292,8 +292,8 @@ impl Partition {
         state.end = state.end.max(end);
     }
 
-    /// Updates the worst visibility lag. `acknowledged_end` is the end of the acknowledged records
-    /// when the poll began.
+    /// Updates the worst visibility lag. `acknowledged_end` is the offset after the highest record
+    /// that had been acknowledged when the poll began.
     pub(super) fn record_lag(
         &self,
         high_watermark: i64,

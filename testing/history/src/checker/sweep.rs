@@ -15,6 +15,7 @@ struct PendingOperation {
     /// The offset after the partition's highest acknowledged record when the operation began.
     acknowledged_end: i64,
     /// The highest acknowledged commit for the group and partition at invocation.
+    // RENAME committed committed_offset
     committed: i64,
 }
 
@@ -76,6 +77,7 @@ impl HistoryChecker {
         self.partitions.entry(key).or_default()
     }
 
+    // RENAME begin begin_operation
     fn begin(&mut self, operation: &Operation, at: u64) -> PendingOperation {
         let mut pending = PendingOperation {
             operation: operation.clone(),
@@ -130,6 +132,7 @@ impl HistoryChecker {
         pending
     }
 
+    // RENAME end end_operation
     fn end(&mut self, client: &Arc<str>, pending: PendingOperation, outcome: &Outcome, at: u64) {
         match (&pending.operation, outcome) {
             (Operation::Send { .. }, Outcome::Sent { base_offset }) => {

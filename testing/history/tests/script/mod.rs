@@ -34,6 +34,7 @@ impl HistoryBuilder {
         self.op
     }
 
+    // RENAME ok complete_ok
     pub(crate) fn ok(&mut self, client: &str, op: u64, outcome: Outcome) {
         self.push(client, op, ClientEvent::Ok(outcome));
     }
@@ -69,6 +70,7 @@ impl HistoryBuilder {
         self.invoke(&format!("producer-{producer}"), operation)
     }
 
+    // RENAME sent acknowledge_send
     pub(crate) fn sent(&mut self, producer: u32, op: u64, base_offset: i64) {
         let base_offset = Some(base_offset);
         self.ok(
@@ -138,6 +140,7 @@ impl HistoryBuilder {
         }
     }
 
+    // RENAME end query_end_offset
     pub(crate) fn end(&mut self, client: &str, partition: i32, offset: i64) {
         let operation = Operation::End {
             topic: TOPIC.into(),
@@ -187,6 +190,7 @@ impl HistoryBuilder {
         self.ok(member, op, Outcome::Committed);
     }
 
+    // RENAME committed fetch_committed_offset
     pub(crate) fn committed(&mut self, offset: i64) {
         let operation = Operation::Committed {
             group: "g".into(),

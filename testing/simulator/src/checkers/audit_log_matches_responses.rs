@@ -114,10 +114,10 @@ impl AuditChecker {
 
     /// Returns a violation for each successful `CreateAcls` request without an audit event.
     ///
-    /// The request also succeeds if the ACL exists, so the event may belong to any attempt since
-    /// the ACL was last deleted. After a failover the event may be missing: a controller can crash
-    /// between writing and logging a change, and a deposed controller can respond from stale
-    /// metadata.
+    /// `CreateAcls` also succeeds if the ACL already exists, so the event may belong to any attempt
+    /// since the ACL was last deleted. After a controller failover the event may be missing: a
+    /// controller can crash between writing a change and logging it, and a deposed controller can
+    /// respond from stale metadata.
     fn missing_acl_creations(
         &self,
         events: &[&AuditEvent],
@@ -182,9 +182,9 @@ fn missing_events(events: &[&AuditEvent], requests: &[AuditedRequest]) -> Vec<St
     violations
 }
 
-/// Returns a violation for each logged change whose matching requests were all denied or sent
-/// later. Also reports a creation or deletion that is logged twice for the same topic ID, because
-/// only one such request can succeed.
+/// Returns a violation for each logged change that no request could have caused, because all
+/// matching requests were denied or were sent after the event. Also reports a topic creation or
+/// deletion that is logged twice for one topic ID, because only one such request can succeed.
 fn rejected_changes(events: &[&AuditEvent], requests: &[AuditedRequest]) -> Vec<String> {
     let mut topic_changes = BTreeSet::new();
     let mut violations = Vec::new();
@@ -216,7 +216,7 @@ fn describes_resource(event: &AuditEvent, subject: &AuditSubject) -> bool {
     event.field("request") == subject.api.name() && event.field("resource") == subject.resource
 }
 
-/// Matches both confirmed and unconfirmed changes.
+/// Returns whether the event logs a change to `subject`, either confirmed or unconfirmed.
 fn describes_change(event: &AuditEvent, subject: &AuditSubject) -> bool {
     subject.action == Some(event.field("action"))
         && describes_resource(event, subject)
@@ -264,6 +264,7 @@ mod tests {
     }
 
     /// Counts the violations in a history whose controller is stable until sequence number 100.
+    // RENAME violations count_violations
     fn violations(events: &[AuditEvent], requests: &[AuditedRequest]) -> usize {
         let mut checker = AuditChecker::with_authentication();
         checker.stable_periods.push(0..100);

@@ -12,7 +12,6 @@ use types::{BrokerId, LeaderEpoch, PartitionIndex, TopicId, TopicPartition};
 
 use super::{BatchSummary, ClusterView};
 
-/// A partition's committed batches.
 #[derive(Debug, Default)]
 pub(super) struct CommittedLog {
     /// Sorted by offset, without overlaps.
@@ -232,6 +231,7 @@ impl CommittedNeverChanges {
         log.is_some_and(|log| log.unclean_since.is_some())
     }
 
+    // RENAME records record_count
     pub(super) fn records(&self) -> u64 {
         let ends = self.logs.values().map(|log| log.end);
         u64::try_from(ends.sum::<i64>()).unwrap_or(0)

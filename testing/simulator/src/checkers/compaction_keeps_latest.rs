@@ -16,7 +16,6 @@ use types::{Instant, PartitionIndex, TopicId, TopicPartition};
 use super::committed_never_changes::CommittedNeverChanges;
 use super::{ClusterView, NodeView};
 
-/// The name of the compacted topic.
 pub const COMPACTED_TOPIC: &str = "compacted";
 /// Interval between checks. This checker reads all records, so it runs less often than the others.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
@@ -31,6 +30,7 @@ pub(super) struct CompactionKeepsLatest {
     /// The newest metadata position observed. A restarted controller's older image has an outdated
     /// ISR.
     newest_metadata: Option<Position>,
+    // RENAME removed max_removed_records
     removed: u64,
 }
 
@@ -155,6 +155,7 @@ impl CompactionKeepsLatest {
     }
 
     /// Returns the largest number of records that compaction has removed from a replica.
+    // RENAME removed max_removed_records
     pub(super) fn removed(&self) -> u64 {
         self.removed
     }

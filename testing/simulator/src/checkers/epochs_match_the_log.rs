@@ -12,6 +12,7 @@ use super::{BatchSummary, ClusterView};
 /// change.
 #[derive(Debug, Default)]
 pub(super) struct EpochsMatchTheLog {
+    // RENAME compared last_checked
     compared: BTreeMap<(BrokerId, TopicPartition), EpochState>,
 }
 

@@ -39,8 +39,8 @@ fn find_missing_records(
 }
 
 /// Returns whether a replica is being rebuilt from scratch and is therefore unelectable. Such a
-/// replica can still be listed in the ISR: its old log was caught up, so the leader keeps adding it
-/// back until the controller receives the broker's next report.
+/// replica can still be listed in the ISR: it was caught up before the rebuild, so the leader keeps
+/// adding it back until the broker next reports its state to the controller.
 fn is_unelectable_while_copying(
     node: &NodeView<'_>,
     name: &TopicPartition,

@@ -38,8 +38,8 @@ pub(super) struct LogStartOffsetChecker {
 struct ReplicaState {
     incarnation: Option<IncarnationId>,
     start: i64,
-    /// Whether the log is empty. Its start offset may then decrease, because it adopts the start
-    /// offset of a new leader that may have missed a deletion.
+    /// Whether the log is empty. An empty log adopts the start offset of a new leader, which is
+    /// lower if that leader missed a deletion.
     is_empty: bool,
     /// When the replica was first observed in the ISR, or `None` if it is not a member.
     in_sync_since: Option<Instant>,

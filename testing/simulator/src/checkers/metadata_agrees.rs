@@ -12,13 +12,14 @@ use super::ClusterView;
 #[derive(Debug, Default)]
 pub(super) struct MetadataAgrees {
     records: BTreeMap<Position, Vec<Record>>,
+    // RENAME checked checked_images
     checked: BTreeSet<(Position, BrokerId)>,
     newest_position: Option<Position>,
     topics: BTreeSet<TopicId>,
+    // RENAME deleted deleted_topics
     deleted: BTreeSet<TopicId>,
 }
 
-/// Maximum number of positions to remember.
 const POSITIONS_MAX: usize = 64;
 
 impl MetadataAgrees {

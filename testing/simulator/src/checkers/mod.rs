@@ -85,7 +85,9 @@ pub struct ClusterChecker {
     recreated: RecreatedTopicIsEmpty,
     quorum: QuorumAgrees,
     epochs: EpochsMatchTheLog,
+    // RENAME starts log_start_offsets
     starts: LogStartOffsetChecker,
+    // RENAME stable last_stable_offsets
     stable: LastStableOffsetIsMonotonic,
     violations: Vec<String>,
 }
@@ -118,11 +120,11 @@ impl ClusterChecker {
 
     /// Returns the number of partition leader epochs observed.
     #[must_use]
+    // RENAME leaderships leader_epoch_count
     pub fn leaderships(&self) -> u64 {
         self.leaders.leadership_count()
     }
 
-    /// Returns the number of unclean elections.
     #[must_use]
     pub fn unclean_elections(&self) -> u64 {
         self.committed.unclean_elections
@@ -134,14 +136,13 @@ impl ClusterChecker {
         self.committed.lost_records
     }
 
-    /// Returns the number of records removed by compaction.
     #[must_use]
     pub fn compacted_records(&self) -> u64 {
         self.compacted.removed()
     }
 
-    /// Returns the number of committed records observed.
     #[must_use]
+    // RENAME committed committed_record_count
     pub fn committed(&self) -> u64 {
         self.committed.records()
     }

@@ -22,9 +22,11 @@ pub(crate) struct ReplicasServeSameData {
     outcomes: ObservedOutcomes,
     latest_scans: BTreeMap<(ScannedPartition, BrokerId), Scan>,
     /// Replicas of the table topic that lost data and have not rejoined the ISR.
+    // RENAME recovering recovering_replicas
     recovering: BTreeSet<(i32, BrokerId)>,
     /// Partitions that are not checked, because a known limitation may have caused a replica to
     /// miss tombstones or markers.
+    // RENAME exempt exempt_partitions
     exempt: BTreeSet<ScannedPartition>,
     newest_metadata: Option<Position>,
 }
@@ -121,7 +123,6 @@ impl ReplicasServeSameData {
         }
     }
 
-    /// Returns whether any partition is exempt from the comparison.
     pub(crate) fn has_exemptions(&self) -> bool {
         !self.exempt.is_empty()
     }

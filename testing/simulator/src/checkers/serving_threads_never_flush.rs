@@ -8,7 +8,9 @@ use environment_sim::{BlockingFlush, Simulation, Thread, Trigger};
 /// A flush that is still allowed on a request, timer or control thread.
 struct AllowedFlush {
     applies: fn(&BlockingFlush) -> bool,
-    /// File name suffixes, without `.tmp`. The exception also covers the parent directories.
+    /// Suffixes of the files that may be flushed, without `.tmp`. Their parent directories may be
+    /// flushed too.
+    // RENAME files file_suffixes
     files: &'static [&'static str],
 }
 
@@ -111,6 +113,7 @@ fn find_violation(call: &BlockingFlush) -> Option<String> {
 
 /// Returns whether `path` is a partition directory flushed as part of writing the log start offset
 /// checkpoint. Segment deletions must be durable before that checkpoint is written.
+// RENAME is_prerequisite is_flushed_for_checkpoint
 fn is_prerequisite(path: &Path, excepted: &[&Path]) -> bool {
     let suffix = path.to_str().and_then(|path| path.rsplit_once('-'));
     let is_partition = suffix.is_some_and(|(_, index)| index.parse::<u32>().is_ok());

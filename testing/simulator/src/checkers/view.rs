@@ -29,15 +29,12 @@ pub struct BatchSummary {
     /// The offset after the last record.
     pub end: i64,
     pub epoch: i32,
-    /// The batch's CRC.
     pub crc: u32,
     /// The size in bytes.
     pub bytes: usize,
-    /// The maximum record timestamp.
     pub max_timestamp: Timestamp,
 }
 
-/// The state of one node.
 #[derive(Debug)]
 pub struct NodeView<'a> {
     pub id: BrokerId,
@@ -196,7 +193,6 @@ impl NodeView<'_> {
         self.disk.inspect(&path, start_in)?
     }
 
-    /// Returns the replica of a partition, if the node hosts it.
     #[must_use]
     pub fn replica(&self, topic: TopicId, name: &TopicPartition) -> Option<&ReplicaView> {
         let is_match = |it: &&ReplicaView| it.topic_id == topic && it.name == *name;

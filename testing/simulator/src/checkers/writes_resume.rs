@@ -39,7 +39,6 @@ pub(crate) struct Topology {
     pub(crate) replicas: BTreeMap<PartitionKey, Vec<usize>>,
 }
 
-/// The impairments of all current faults.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Impairments(pub(crate) Vec<Impairment>);
 
@@ -71,8 +70,8 @@ impl Impairments {
 pub(crate) struct WritesResume {
     /// The longest wait in all periods so far.
     pub(crate) longest_wait: Duration,
-    /// Number of partition checks whose period exceeded [`WAIT_MAX`]. Shorter periods cannot reveal
-    /// a violation.
+    /// Number of checks that covered a period longer than [`WAIT_MAX`]. A check of a shorter period
+    /// cannot find a violation.
     pub(crate) conclusive_checks: u64,
 }
 

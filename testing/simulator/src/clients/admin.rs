@@ -31,7 +31,6 @@ use super::wire::{check_error_code, decode, encode, missing_field};
 use super::{Acl, ClientRequest, Context, Failure, PartitionKey, Task, TaskAction, acls};
 use crate::audit_log::{AuditSubject, RequestOutcome, next_sequence};
 
-/// An administrative operation.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum AdminOperation {
     CreateTopic {

@@ -19,11 +19,9 @@ pub struct Deletion {
     pub below: i64,
     /// The broker that acknowledged the deletion.
     pub broker: BrokerId,
-    /// When the request was sent.
     pub requested_at: Instant,
 }
 
-/// The requested and the acknowledged record deletions.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Deletions {
     requested: BTreeMap<PartitionKey, i64>,
@@ -49,8 +47,10 @@ pub(super) struct Deleter {
     partition: PartitionKey,
     /// The percentage to delete, or `None` for a random percentage.
     percent: Option<u8>,
+    // RENAME below delete_below
     below: Option<i64>,
     last_request: Option<(BrokerId, Instant)>,
+    // RENAME op operation_id
     op: u64,
     attempts: u32,
 }

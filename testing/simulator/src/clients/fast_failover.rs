@@ -17,7 +17,7 @@ use super::{
 const METADATA_MAX_AGE: Duration = Duration::from_millis(500);
 /// The timeout of connection setup and of Metadata requests.
 const SHORT_TIMEOUT: Duration = Duration::from_millis(500);
-/// The timeout of a Produce request on the broker, and on the client.
+/// The timeouts of a Produce request: the first applies on the broker, the second on the client.
 const BROKER_TIMEOUT_MS: i32 = 8_000;
 const CLIENT_TIMEOUT: Duration = Duration::from_millis(8_500);
 /// The reconnect backoff. It is longer than the manual recommends, to keep the simulation fast.

@@ -60,11 +60,8 @@ pub type PartitionKey = (Arc<str>, i32);
 
 /// The next step of a task.
 pub(crate) enum TaskAction {
-    /// Sleep for this duration.
     Wait(Duration),
-    /// Send a request.
     Send(ClientRequest),
-    /// Terminate the task.
     Done,
 }
 
@@ -74,13 +71,11 @@ pub(crate) struct ClientRequest {
     pub(crate) timeout: Duration,
 }
 
-/// The reason why a request failed.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub(crate) enum Failure {
     /// No response was received.
     #[error("{0:?}")]
     Call(CallError),
-    /// The response has an error code.
     #[error("{0:?}")]
     Code(ErrorCode),
     /// The response is malformed or unexpected.
@@ -114,7 +109,6 @@ pub(crate) trait Task: Send {
     }
 }
 
-/// A partition's leader and leader epoch.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct Leader {
     pub(crate) broker: BrokerId,
@@ -148,11 +142,13 @@ pub(crate) struct SharedState {
     pub(crate) is_stopping: bool,
     errors: BTreeMap<String, u64>,
     violations: Vec<String>,
+    // RENAME acknowledged acknowledged_count
     acknowledged: u64,
     /// Number of fetch responses that named a preferred read replica.
     redirects: u64,
     /// Number of records that were read from a preferred read replica.
     follower_records: u64,
+    // RENAME unfinished unfinished_count
     unfinished: u64,
     sends: BTreeMap<Arc<str>, SendActivity>,
     deletions: Deletions,
@@ -162,6 +158,7 @@ pub(crate) struct SharedState {
     scans: Vec<Scan>,
     permission: PermissionChecker,
     /// Requests to compare with the audit log, in the order of their completion.
+    // RENAME audited audited_requests
     audited: Vec<AuditedRequest>,
     /// The wait times of the fast-failover producers' writes, by partition, in send order.
     write_waits: BTreeMap<PartitionKey, Vec<WriteWait>>,
@@ -219,6 +216,7 @@ struct State {
     shared: SharedState,
     tasks: Vec<Option<Box<dyn Task>>>,
     in_flight: BTreeMap<CallId, usize>,
+    // RENAME due due_tasks
     due: Schedule,
     next_id: u64,
 }
@@ -267,6 +265,7 @@ impl Clients {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
+    // RENAME add add_task
     fn add(&self, task: Box<dyn Task>) {
         let mut state = self.state();
         state.tasks.push(Some(task));
@@ -317,7 +316,6 @@ impl Clients {
         self.add(Box::new(Deleter::new(partition, percent)));
     }
 
-    /// Adds a transactional producer.
     pub fn start_transactional_producer(&self, settings: TransactionalProducerSettings) {
         self.add(Box::new(TransactionalProducer::new(settings)));
     }
@@ -344,8 +342,8 @@ impl Clients {
         self.add(Box::new(ReplicaReader::new(settings)));
     }
 
-    /// Calls `check` with the scans completed since the last call and the table topic's client
-    /// history.
+    /// Calls `check` with the scans completed since the last call, and with the clients' record of
+    /// their writes to the `table` topic.
     pub(crate) fn take_scans<T>(&self, check: impl FnOnce(Vec<Scan>, &TableHistory) -> T) -> T {
         let shared = &mut self.state().shared;
         check(std::mem::take(&mut shared.scans), &shared.table)
@@ -434,13 +432,11 @@ impl Clients {
         self.state().shared.unfinished
     }
 
-    /// Returns the number of acknowledged records.
     #[must_use]
     pub fn acknowledged(&self) -> u64 {
         self.state().shared.acknowledged
     }
 
-    /// Returns the responses that violated an invariant.
     #[must_use]
     pub fn violations(&self) -> Vec<String> {
         self.state().shared.violations.clone()
@@ -479,6 +475,7 @@ impl State {
         Some(result)
     }
 
+    // RENAME complete complete_call
     fn complete(
         &mut self,
         id: CallId,

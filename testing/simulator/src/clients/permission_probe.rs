@@ -30,9 +30,11 @@ pub struct AppliedPermission {
 
 /// A client that sends Produce or Metadata requests for the ACL-protected topic.
 pub(super) struct PermissionProbe {
+    // RENAME writes is_producer
     writes: bool,
     /// Whether the latest request was a Produce request.
     last_was_produce: bool,
+    // RENAME next next_value
     next: u64,
     sent_at: Instant,
     /// The audit sequence number at which the latest request was sent.
@@ -50,6 +52,7 @@ impl PermissionProbe {
         }
     }
 
+    // RENAME batch next_batch
     fn batch(&mut self, context: &Context<'_>) -> Bytes {
         let value = Value(PRODUCER_NUMBER, self.next);
         self.next += 1;
@@ -140,6 +143,7 @@ pub(super) struct PermissionChecker {
 impl PermissionChecker {
     /// Counts an allowed or denied request that was sent at `sent_at`. Returns a violation if the
     /// result contradicts the applied permission.
+    // RENAME check check_result
     fn check(&mut self, sent_at: Instant, was_allowed: bool) -> Option<String> {
         match was_allowed {
             true => self.allowed += 1,

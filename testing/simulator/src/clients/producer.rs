@@ -36,7 +36,9 @@ pub struct ProducerSettings {
 
 /// A batch without a result yet.
 struct PendingBatch {
+    // RENAME op operation_id
     op: u64,
+    // RENAME first first_value
     first: u64,
     count: u32,
     bytes: Bytes,
@@ -48,6 +50,7 @@ pub(super) struct Producer {
     settings: ProducerSettings,
     name: Arc<str>,
     next_value: u64,
+    // RENAME identity id_and_epoch
     identity: Option<(ProducerId, ProducerEpoch)>,
     sequence: i32,
     pending: Option<PendingBatch>,
@@ -138,6 +141,7 @@ impl Producer {
         self.pause(context)
     }
 
+    // RENAME pause random_pause
     fn pause(&self, context: &mut Context<'_>) -> Duration {
         let min = Duration::from_micros(100);
         context.random.between(min, self.settings.pause_max)

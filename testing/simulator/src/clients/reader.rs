@@ -23,6 +23,7 @@ pub(super) struct Reader {
     restarts: u32,
     partition: PartitionKey,
     position: i64,
+    // RENAME op operation_id
     op: u64,
     request_kind: RequestKind,
     /// The `client.rack`. With a rack, the leader may redirect the reader to a follower (KIP-392).
@@ -38,7 +39,6 @@ pub(super) struct Reader {
     pause_max: Duration,
 }
 
-/// The type of a reader's request.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum RequestKind {
     Records,
@@ -269,6 +269,7 @@ pub(super) struct FinalReader {
     end: Option<i64>,
     /// Whether the log start offset must be queried because a fetch was out of range.
     needs_log_start: bool,
+    // RENAME op operation_id
     op: u64,
 }
 
@@ -284,8 +285,8 @@ impl FinalReader {
         }
     }
 
-    /// Records an empty poll if the reader is already at the end, so that the history has a final
-    /// read.
+    /// Records an empty poll if there is nothing left to read, because the history checker requires
+    /// a final read of each partition.
     fn record_empty_poll(&mut self, context: &mut Context<'_>, end: i64) {
         let now = context.now.instant;
         let operation = poll_operation(&self.partition, self.position, true);

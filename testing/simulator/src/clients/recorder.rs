@@ -14,6 +14,7 @@ pub struct Recorder {
 #[derive(Debug, Default)]
 struct History {
     entries: Vec<Entry>,
+    // RENAME next last_operation_id
     next: u64,
 }
 
@@ -42,14 +43,17 @@ impl Recorder {
         op
     }
 
+    // RENAME ok record_success
     pub(crate) fn ok(&self, now: Instant, client: &Arc<str>, op: u64, outcome: Outcome) {
         self.push(now, client, op, ClientEvent::Ok(outcome));
     }
 
+    // RENAME fail record_failure
     pub(crate) fn fail(&self, now: Instant, client: &Arc<str>, op: u64, reason: String) {
         self.push(now, client, op, ClientEvent::Fail(reason));
     }
 
+    // RENAME info record_unknown_result
     pub(crate) fn info(&self, now: Instant, client: &Arc<str>, op: u64, reason: String) {
         self.push(now, client, op, ClientEvent::Info(reason));
     }
@@ -59,7 +63,6 @@ impl Recorder {
         self.push(now, &Arc::from("world"), 0, ClientEvent::Note(message));
     }
 
-    /// Returns a copy of the entries.
     #[must_use]
     pub fn entries(&self) -> Vec<Entry> {
         self.history().entries.clone()
@@ -70,7 +73,6 @@ impl Recorder {
         inspect(&self.history().entries)
     }
 
-    /// Removes and returns the entries.
     #[must_use]
     pub fn take(&self) -> Vec<Entry> {
         std::mem::take(&mut self.history().entries)

@@ -77,7 +77,6 @@ pub(super) fn api_versions() -> Frame {
     })
 }
 
-/// Builds a Metadata request for one topic.
 pub(super) fn topic_metadata(topic: &str) -> Frame {
     let topic = MetadataRequestTopic {
         name: Some(topic.into()),
@@ -238,7 +237,6 @@ pub(super) fn fetch(key: &PartitionKey, from: i64, leader_epoch: i32, rack: Opti
     })
 }
 
-/// The data of one partition in a fetch response.
 #[derive(Debug)]
 pub(super) struct FetchedData {
     pub(super) records: Vec<ConsumedRecord>,
@@ -246,7 +244,7 @@ pub(super) struct FetchedData {
     pub(super) log_start: i64,
     /// The offset after the last batch.
     pub(super) end: Option<i64>,
-    /// The preferred read replica.
+    // RENAME preferred preferred_read_replica
     pub(super) preferred: Option<BrokerId>,
 }
 
@@ -307,7 +305,9 @@ pub(super) fn list_earliest_offset(
     list_offsets(shared, key, leader_epoch, EARLIEST)
 }
 
+// RENAME LATEST LATEST_TIMESTAMP
 const LATEST: i64 = -1;
+// RENAME EARLIEST EARLIEST_TIMESTAMP
 const EARLIEST: i64 = -2;
 
 /// Builds a `ListOffsets` request. All versions in use have the same response format.

@@ -187,8 +187,8 @@ impl Workload {
         Self { clients }
     }
 
-    /// Summarizes the responses so far.
     #[must_use]
+    // RENAME observed summary
     pub fn observed(&self) -> WorkloadSummary {
         let observed = self.clients.recorder.inspect(WorkloadSummary::from_history);
         let shared = &self.clients.state().shared;
@@ -200,7 +200,6 @@ impl Workload {
         }
     }
 
-    /// Returns the number of acknowledged records.
     #[must_use]
     pub fn acknowledged(&self) -> usize {
         usize::try_from(self.clients.acknowledged()).unwrap_or(usize::MAX)

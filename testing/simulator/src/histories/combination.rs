@@ -11,7 +11,6 @@ use super::plan::{Durability, pick, random_millis};
 /// Faults with their delays from the start of the sequence.
 pub(super) type FaultSequence = Vec<(Duration, Fault)>;
 
-/// Returns a random fault sequence.
 pub(super) fn random_fault_sequence(
     random: &mut Random,
     controllers: usize,
@@ -197,8 +196,8 @@ fn leader_crash_below_min_isr(random: &mut Random) -> FaultSequence {
     ]
 }
 
-/// Returns a random fault sequence for a rare scenario. These scenarios require single-batch
-/// fetches or an `acks=1` producer, which the caller must add to the plan.
+/// Returns a random fault sequence for a rare scenario. These scenarios occur only if each fetch
+/// returns a single batch or a producer uses `acks=1`, so the caller must add those to the plan.
 pub(super) fn random_rare_fault_sequence(
     random: &mut Random,
     controllers: usize,

@@ -10,8 +10,8 @@ const THROTTLED_CLEANER_RATE: &str = "20000";
 impl Plan {
     /// Adds a compacted topic whose segments roll every few seconds.
     ///
-    /// Corruption is never injected into this topic. The simulator detects a repair when the
-    /// corrupt bytes are overwritten, which may not happen if the replicas were compacted
+    /// Corruption is never injected into this topic. The simulator recognizes a repair by the
+    /// corrupt bytes being overwritten, and that may never happen if the replicas were compacted
     /// differently.
     pub(super) fn add_compaction(&mut self, random: &mut Random) {
         let rate = pick(

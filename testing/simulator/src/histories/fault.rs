@@ -32,7 +32,6 @@ pub enum Target {
     TableFollower(i32),
 }
 
-/// A disk fault.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum TransientDiskFault {
     /// One operation of this type fails.
@@ -68,7 +67,6 @@ impl TransientDiskFault {
     }
 }
 
-/// A ZooKeeper fault.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum ZookeeperFault {
     /// A node's session expires.
@@ -135,9 +133,7 @@ pub enum Fault {
     Deposed,
     /// The first partition of the first topic is reassigned.
     Reassign,
-    /// A reassignment is cancelled.
     CancelReassignment,
-    /// Preferred leaders are elected.
     ElectPreferred,
     /// `min.insync.replicas` of the first topic is set to this value.
     MinInSync(i32),

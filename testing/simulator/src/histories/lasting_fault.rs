@@ -10,7 +10,6 @@ use super::fault::Target;
 /// The traffic that a fault drops, from the point of view of the affected node.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Flow {
-    /// All packets.
     Both,
     /// The packets that the target receives.
     Received,
@@ -22,7 +21,6 @@ pub enum Flow {
     OutgoingConnections,
 }
 
-/// A fault of a node's disk.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum LastingDiskFault {
     /// No space is left.
@@ -56,7 +54,6 @@ pub enum LastingFault {
     SlowLinks(Target, NonZeroU32),
     /// DNS lookups are slow or fail on all nodes.
     NameServer(NameServer),
-    /// A node's disk fails.
     Disk(Target, LastingDiskFault),
 }
 

@@ -55,8 +55,8 @@ impl Plan {
         }
     }
 
-    /// Adds requests for the audit checker. In half of the plans, the write permission is revoked
-    /// by adding a deny ACL.
+    /// Makes the clients send additional admin requests, for the audit log checker to verify. In
+    /// half of the plans, the write permission is revoked by adding a deny ACL.
     pub(super) fn add_audited_requests(&mut self, random: &mut Random) {
         self.sends_audited_requests = self.uses_acls;
         self.revokes_with_deny_acl = self.uses_acls && random.below(2) == 0;
@@ -104,12 +104,14 @@ impl Plan {
 pub(super) struct PermissionTracker {
     /// The newest metadata position of any controller, and whether the permission is granted at
     /// that position.
+    // RENAME newest latest_permission
     newest: Option<(Position, bool)>,
     /// The metadata position at which the current permission was first observed. Brokers must reach
     /// this position: one that is two changes behind would show the same permission by coincidence.
     changed_at: Option<Position>,
     /// The brokers that have applied the current permission. They remain in the set across
     /// restarts.
+    // RENAME nodes up_to_date_brokers
     nodes: BTreeSet<usize>,
     applied: Option<AppliedPermission>,
 }

@@ -34,7 +34,6 @@ pub enum Durability {
     Flushed,
 }
 
-/// A topic to create.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct TopicPlan {
     pub name: String,
@@ -43,7 +42,6 @@ pub struct TopicPlan {
     pub configs: Vec<(String, String)>,
 }
 
-/// A producer to run.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct ProducerPlan {
     /// Index into [`Plan::topics`].
@@ -76,7 +74,6 @@ pub const LATEST_EDITION: u32 = 17;
 pub struct Plan {
     /// The seed of the plan and of all randomness in the simulation.
     pub seed: u64,
-    /// Number of nodes.
     pub nodes: usize,
     /// Number of controller quorum voters. The first nodes are the voters.
     pub controllers: usize,
@@ -111,7 +108,6 @@ pub struct Plan {
     pub retention_topic: Option<RetainedTopic>,
     /// Whether `__consumer_offsets` rolls segments often enough to be compacted.
     pub compacts_offsets_topic: bool,
-    /// The transactional producers.
     pub transactional_producers: Vec<TransactionalProducerPlan>,
     /// Whether the plan grants and revokes a write permission through ACLs.
     pub uses_acls: bool,
@@ -136,6 +132,7 @@ pub(super) fn random_millis(random: &mut Random, min: u64, max: u64) -> Duration
     Duration::from_millis(min + random.below(max - min + 1))
 }
 
+// RENAME pick random_choice
 pub(super) fn pick<T: Copy>(random: &mut Random, choices: &[T]) -> T {
     choices[usize::try_from(random.below(choices.len() as u64)).unwrap_or(0)]
 }
@@ -215,6 +212,7 @@ impl Plan {
     }
 
     /// Returns the base plan, which later versions of the plan generator extend.
+    // RENAME first_edition base_plan
     fn first_edition(seed: u64, random: &mut Random) -> Self {
         let nodes = pick(random, &[3, 3, 3, 4, 5]);
         let controllers = pick(random, if nodes == 5 { &[1, 3, 5] } else { &[1, 3, 3] });
@@ -340,7 +338,6 @@ impl Plan {
 }
 
 impl Plan {
-    /// Returns whether the plan injects disk corruption.
     pub(super) fn has_corruption(&self) -> bool {
         let is_corruption = |fault: &Fault| {
             matches!(fault,

@@ -9,7 +9,6 @@ use super::plan::{Plan, pick, random_millis};
 /// The topic whose producers exceed its retention limits.
 pub const RETENTION_TOPIC: &str = "retained";
 
-/// The retention limits.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Retention {
     /// `retention.ms`.
@@ -20,7 +19,6 @@ pub struct Retention {
     pub applies_to_compacted: bool,
 }
 
-/// A topic with retention.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct RetainedTopic {
     pub limits: Retention,

@@ -41,13 +41,9 @@ use change_detector::ChangeDetector;
 /// The result of a history.
 #[derive(Clone, Debug, Default)]
 pub struct Outcome {
-    /// The invariant violations.
     pub violations: Vec<String>,
-    /// Number of simulation events.
     pub events: u64,
-    /// The simulated time.
     pub simulated: Duration,
-    /// Number of acknowledged records.
     pub acknowledged: u64,
     /// Number of partition leader epochs observed.
     pub leaderships: u64,
@@ -58,11 +54,9 @@ pub struct Outcome {
     pub counters: BTreeMap<&'static str, u64>,
     /// Number of client errors by client type and error.
     pub errors: BTreeMap<String, u64>,
-    /// Digest of the trace.
     pub digest: u64,
     /// The trace lines, if they were requested.
     pub trace: Vec<String>,
-    /// The client history.
     pub history: Vec<Entry>,
 }
 
@@ -80,10 +74,10 @@ enum Action {
     DeleteTopic(Arc<str>),
     ContinueRollingRestart(usize),
     CopyDisks,
+    // RENAME Recreate RecreateTopic
     Recreate,
 }
 
-/// A graceful shutdown in progress.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 struct Shutdown {
     component: usize,
@@ -113,10 +107,12 @@ pub struct Run {
     recorder: Recorder,
     checker: ClusterChecker,
     scan_checker: ReplicasServeSameData,
+    // RENAME audit audit_checker
     pub(super) audit: Option<AuditChecker>,
     segment_caches: Vec<SegmentCache>,
     actions: BTreeMap<(Instant, u64), Action>,
     next_action_id: u64,
+    // RENAME stopping shutdowns
     stopping: BTreeMap<usize, Shutdown>,
     /// The nodes that have lost data since the cluster was last fully in sync.
     data_losses: BTreeMap<usize, DataLoss>,
@@ -132,11 +128,11 @@ pub struct Run {
     /// The metadata position at which `traced_partitions` was last updated.
     traced_position: Option<Position>,
     random: Random,
+    // RENAME permission permission_tracker
     pub(super) permission: PermissionTracker,
     pub(super) outcome: Outcome,
 }
 
-/// The API key of `AlterPartition`.
 const ALTER_PARTITION: i16 = 56;
 /// Maximum time between two invariant checks.
 const CHECK_INTERVAL: Duration = Duration::from_millis(250);
@@ -250,7 +246,6 @@ impl Run {
         !self.outcome.violations.is_empty() || !self.checker.violations().is_empty()
     }
 
-    /// Returns a snapshot of the cluster.
     pub(super) fn view(&self) -> ClusterView<'_> {
         let nodes = (0..self.plan.nodes).map(|member| {
             let process = self.cluster.process(member);
@@ -321,8 +316,8 @@ impl Run {
         }
     }
 
-    /// Handles a node that was expected to lose data, but whose injected disk error never
-    /// triggered. It will not restart and register again, so the loss must not stay pending.
+    /// Cancels the recorded data loss of a node whose injected disk error never triggered. The node
+    /// will not restart and register again, so the loss would otherwise stay unreported forever.
     fn cancel_untriggered_data_loss(&mut self, member: usize) {
         let disk = self.cluster.simulation.disk(self.cluster.process(member));
         let current = self.cluster.broker(member).map(|it| it.incarnation());

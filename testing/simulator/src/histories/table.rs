@@ -55,7 +55,8 @@ impl Plan {
         if self.allows_unclean_election {
             self.add_lost_marker(&mut table, random);
         } else if self.restricts_brokers && random.below(2) == 0 {
-            // A leader change resets hanging transaction detection, so commit after all faults.
+            // Commit only after all faults, because a leader change restarts hanging transaction
+            // detection.
             let commit_at = self.fault_duration + HANGING_CHECK_DURATION;
             table.long_transaction = Some(LongTransaction::Healthy(commit_at));
         }
@@ -98,7 +99,7 @@ impl Plan {
                 self.faults.push((at, fault(pick(random, &replicas), down)));
             };
         if random.below(2) == 0 {
-            // Long enough for a tombstone to be written, cleaned and expired.
+            // The outage is long enough for a tombstone to be written, compacted and expired.
             let absence = random_millis(random, 10_000, 18_000);
             let crash = |target, down| Fault::Crash(target, Crash::Process, down);
             let fault = pick(random, &[crash, Fault::Stop, Fault::Isolate]);

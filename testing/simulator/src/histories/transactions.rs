@@ -16,7 +16,6 @@ use crate::clients::{
 /// The producer number of the first transactional producer.
 const FIRST_PRODUCER: u32 = 3000;
 
-/// A transactional producer to run.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct TransactionalProducerPlan {
     /// The numeric suffix of the transactional ID. Producers with the same ID repeatedly fence each
@@ -24,7 +23,6 @@ pub struct TransactionalProducerPlan {
     pub id: u32,
     /// Whether the producer uses `transaction.version` 1, and so adds partitions explicitly.
     pub uses_transaction_v1: bool,
-    /// The transaction timeout.
     pub timeout: Duration,
     /// Maximum time between two transactions.
     pub pause_max: Duration,

@@ -12,7 +12,6 @@ const ZOOKEEPER_ONE_IN: u64 = 5;
 /// Mixed into the seed of a separate random generator, so that choosing ZooKeeper does not change
 /// the plans of other seeds.
 const SEED_SALT: u64 = 0x7a00_6b33_9e72_0000;
-/// The minimum number of nodes in any plan.
 const NODES_MIN: usize = 3;
 
 /// Returns the ZooKeeper model if this seed uses one, and adds its faults to `faults`.

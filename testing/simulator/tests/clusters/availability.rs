@@ -11,8 +11,8 @@ use simulator::histories::{
 
 const EDITION: u32 = 16;
 
-/// The size of the batches that the producers send.
 #[derive(Clone, Copy, PartialEq, Eq)]
+// RENAME Batches BatchSize
 enum Batches {
     Small,
     Large,
@@ -124,8 +124,8 @@ fn leader_is_replaced_in_time_when_controller_fails_too() {
     assert_seed_passes(1_798_292_186_000_060);
 }
 
-/// Regression: after a controller change, a broker was fenced while it was still waiting for the
-/// old controller over a broken link.
+/// Regression test: after a controller change, a broker was fenced while it was still waiting for
+/// the old controller over a broken link.
 #[test]
 fn broker_is_not_fenced_right_after_controller_change() {
     assert_seed_passes(400_444);
@@ -142,23 +142,23 @@ fn isolated_node_is_not_reelected_as_zookeeper_controller() {
     assert_seed_passes(401_788);
 }
 
-/// Regression: the controller's link to one voter was down, so commits depended on the controller's
-/// own flush, which hung.
+/// Regression test: the controller's link to one voter was down, so commits depended on the
+/// controller's own flush, which hung.
 #[test]
 fn controller_with_hung_disk_and_broken_link_resigns() {
     assert_seed_passes(402_684);
     assert_seed_passes(403_640);
 }
 
-/// Regression: the third replica was fenced only because it could not reach the controller, which
-/// ran on the leader's node.
+/// Regression test: the third replica was fenced only because it could not reach the controller,
+/// which ran on the leader's node.
 #[test]
 fn leader_with_hung_flush_hands_over_to_only_remaining_follower() {
     assert_seed_passes(406_292);
 }
 
-/// Regression: the high watermark waited for a replica that crashed while joining the ISR, and no
-/// later fetch advanced it.
+/// Regression test: the high watermark waited for a replica that crashed while joining the ISR, and
+/// no later fetch advanced it.
 #[test]
 fn write_commits_after_replica_is_fenced_while_joining_isr() {
     assert_seed_passes(404_668);

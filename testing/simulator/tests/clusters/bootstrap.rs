@@ -180,6 +180,7 @@ fn registered_broker_keeps_running_without_controller_quorum() {
 }
 
 /// Crashes two of three nodes, and returns whether the third shuts down within `limit`.
+// RENAME stops_within last_node_stops_within
 fn stops_within(properties: &str, limit: Duration) -> bool {
     let mut cluster = Cluster::new(&ClusterSettings {
         nodes: NODES,

@@ -83,6 +83,7 @@ fn start_cluster(nodes: usize, replicas: &[&[i32]]) -> (Cluster, Uuid) {
     (cluster, created.topic_id)
 }
 
+// RENAME batch batch_of_size
 fn batch(bytes: usize) -> Records {
     let mut batch = BatchBuilder::new(Offset(0));
     batch.append(Timestamp(1), None, Some(&vec![b'.'; bytes]), &[]);
@@ -357,6 +358,7 @@ fn fetch_session_with_topic_names_rejects_topic_ids() {
 
 #[test]
 fn rejected_batch_response_includes_log_start_offset() {
+    // RENAME FAR_AHEAD FAR_FUTURE
     const FAR_AHEAD: Timestamp = Timestamp(i64::MAX / 2);
     let (mut cluster, _) = start_cluster(1, &[&[1]]);
     let mut batch = BatchBuilder::new(Offset(0));

@@ -12,6 +12,7 @@ const BROKER: usize = 2;
 const DUPLICATE: usize = 3;
 /// The default of `broker.session.timeout.ms`.
 const SESSION_TIMEOUT: Duration = Duration::from_secs(3);
+// RENAME STEP POLL_INTERVAL
 const STEP: Duration = Duration::from_millis(5);
 
 /// Starts a controller, two brokers, and a second process with the ID of the last broker.

@@ -24,6 +24,7 @@ const MECHANISMS: &str = "listener.name.users.sasl.enabled.mechanisms";
 const NODES: usize = 2;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+// RENAME Store MetadataStore
 enum Store {
     Kraft,
     Zookeeper,
@@ -38,6 +39,7 @@ fn plain_login_module(user: &str) -> String {
 
 /// Starts two brokers whose static configuration has the user `file`. With ZooKeeper, each has its
 /// own encoder secret.
+// RENAME start start_cluster
 fn start(store: Store) -> Cluster {
     let settings = ClusterSettings {
         nodes: NODES,
@@ -69,6 +71,7 @@ fn start(store: Store) -> Cluster {
 }
 
 /// Restarts all nodes, with additional settings for broker 2.
+// RENAME restart restart_cluster
 fn restart(cluster: &mut Cluster, lines: &str) {
     for member in (0..NODES).rev() {
         cluster.stop(member, Duration::from_secs(30));

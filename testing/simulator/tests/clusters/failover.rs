@@ -17,6 +17,7 @@ use types::{BrokerId, Instant, Now};
 
 const NODES: usize = 3;
 const TOPIC: &str = "events";
+// RENAME STEP POLL_STEP
 const STEP: Duration = Duration::from_millis(1);
 
 fn broker_id(member: usize) -> BrokerId {
@@ -93,6 +94,7 @@ impl Fixture {
 
     /// Kills a node and returns how long it takes until the other nodes see that it is neither a
     /// leader nor in any ISR.
+    // RENAME kill measure_failover_after_kill
     fn kill(&mut self, victim: usize) -> Duration {
         self.cluster.crash(victim, Crash::Process);
         let others: Vec<_> = (0..NODES).filter(|member| *member != victim).collect();

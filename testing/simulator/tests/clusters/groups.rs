@@ -5,7 +5,6 @@ use std::time::Duration;
 use environment_sim::{Crash, NetworkSettings, SimulationSettings};
 use simulator::{Cluster, ClusterSettings, GroupSettings, GroupSummary};
 
-/// Like [`run_history`], with a single node.
 fn run_single_node_history(seed: u64, crash: Crash, properties: &str) -> GroupSummary {
     run_history(1, seed, crash, properties)
 }

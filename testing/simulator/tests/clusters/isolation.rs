@@ -24,7 +24,7 @@ use types::{BrokerId, Now, Offset, PartitionIndex, Timestamp};
 
 use crate::test_client::{send_request, try_create_topic};
 
-/// The member that leads all test partitions. It is broker 2; member 0 is the only controller.
+/// The index of the node that leads all test partitions (broker 2). Node 0 is the only controller.
 const LEADER: usize = 1;
 const FOLLOWER: usize = 2;
 /// Long timeouts, so that unresponsive brokers stay unfenced and in the ISR.
@@ -43,6 +43,7 @@ fn new_cluster(nodes: usize, controllers: usize, properties: &str) -> Cluster {
     Cluster::with_controllers(&settings, controllers)
 }
 
+// RENAME start start_all_nodes
 fn start(mut cluster: Cluster) -> Cluster {
     for member in 0..cluster.len() {
         cluster.start(member).expect("the node starts");

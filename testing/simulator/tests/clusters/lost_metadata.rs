@@ -101,6 +101,7 @@ impl Fixture {
         self.cluster.start(member).expect("the node starts");
     }
 
+    // RENAME verify assert_no_records_lost
     fn verify(mut self) {
         self.wait_for_acks(50);
         self.workload.read_back();

@@ -26,6 +26,7 @@ fn jaas_config(listener: &str, user: &str, password: &str) -> String {
 }
 
 /// Starts a cluster whose nodes authenticate as the user `node` on the controller listener.
+// RENAME start start_fixture
 fn start() -> WorkloadFixture {
     let properties = format!(
         "{SASL_PROPERTIES}{}",
@@ -52,6 +53,7 @@ fn alter_credentials(
     results.iter().map(|result| result.error_code).collect()
 }
 
+// RENAME upsertion upsert_request
 fn upsertion(user: &str, password: &str) -> AlterUserScramCredentialsRequest {
     let iterations = NonZeroU32::new(4096).expect("not zero");
     AlterUserScramCredentialsRequest {
@@ -68,6 +70,7 @@ fn upsertion(user: &str, password: &str) -> AlterUserScramCredentialsRequest {
     }
 }
 
+// RENAME deletion delete_request
 fn deletion(user: &str) -> AlterUserScramCredentialsRequest {
     AlterUserScramCredentialsRequest {
         deletions: vec![ScramCredentialDeletion {
@@ -165,8 +168,8 @@ fn configuring_new_user_recovers_from_lost_password() {
     fixture.finish_without_violations();
 }
 
-/// Stores `users` and waits for a snapshot that contains them. No node writes another snapshot
-/// afterwards.
+/// Stores credentials for `users` and waits for a metadata snapshot that contains them. No node
+/// writes another snapshot afterwards.
 fn start_with_snapshot_of(users: &[(&str, &str)]) -> WorkloadFixture {
     const INTERVAL: &str = "metadata.log.max.record.bytes.between.snapshots";
     let node = jaas_config("controller", "node", "old");

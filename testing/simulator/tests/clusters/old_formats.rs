@@ -21,7 +21,6 @@ const MESSAGES: &[&[u8]] = &[
     b"\0\0\0\0\0\0\0\x01\0\0\0\x1e\x7d\x98\xfe\x79\x01\0\0\0\0\0\0\0\x03\xe8\xff\xff\xff\xff\0\0\0\x08format 1",
 ];
 
-/// Returns the ISR of the partition.
 fn isr(cluster: &mut Cluster) -> Vec<i32> {
     let request = MetadataRequest {
         topics: None,

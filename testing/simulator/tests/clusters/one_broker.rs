@@ -30,6 +30,7 @@ const ANY_TERMINATION: &[Termination] = &[
 
 struct RunResult {
     observed: WorkloadSummary,
+    // RENAME lines trace_lines
     lines: Vec<String>,
     digest: u64,
 }

@@ -101,6 +101,7 @@ fn produce(cluster: &mut Cluster, topic: &str, batch: Bytes) -> PartitionProduce
     produce_with_transactional_id(cluster, None, &[(topic, batch)]).remove(0)
 }
 
+// RENAME batch batch_with_keys
 fn batch(keys: &[Option<&[u8]>]) -> Bytes {
     let mut builder = BatchBuilder::new(Offset::ZERO);
     for key in keys {

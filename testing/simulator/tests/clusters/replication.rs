@@ -123,7 +123,6 @@ fn same_seed_produces_same_trace() {
     }
 }
 
-/// Returns the listener settings of a node.
 fn listeners(member: usize, (clients, brokers): (u16, u16), inter_broker_listener: &str) -> String {
     let host = format!("n{}", member + 1);
     format!(

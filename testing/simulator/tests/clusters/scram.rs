@@ -23,7 +23,7 @@ fn scram_cluster_survives_loss_of_each_node() {
             fixture.cluster.crash(victim, Crash::Process);
             fixture.wait_for_acks(200, "without a node");
             fixture.restart(victim);
-            // Longer than `connections.max.reauth.ms`.
+            // Run for longer than `connections.max.reauth.ms`.
             fixture
                 .cluster
                 .simulation

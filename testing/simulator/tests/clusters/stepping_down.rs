@@ -231,8 +231,8 @@ impl Fixture {
         send_request(&mut self.cluster, node_index(node), 12, &request)
     }
 
-    /// Asserts that one of `nodes` acknowledges a write within 8 s. That leaves clients 2 s of the
-    /// 10 s guarantee to find the new leader.
+    /// Asserts that one of `nodes` acknowledges a write within 8 s. Writes must resume within 10 s,
+    /// and clients need the other 2 s to find the new leader.
     fn assert_writes_resume(&mut self, nodes: &[i32]) {
         let deadline = self.cluster.simulation.now() + Duration::from_secs(8);
         while self.cluster.simulation.now() < deadline {
@@ -346,7 +346,7 @@ fn leader_stays_leader_when_followers_hang() {
 
 #[test]
 fn leader_stays_leader_when_followers_flush_slowly() {
-    // With this lag time, the slow disks do not make the followers leave the ISR.
+    // The long lag time keeps the followers in the ISR despite their slow disks.
     let mut fixture =
         Fixture::new("log.flush.interval.messages=1\nreplica.lag.time.max.ms=30000\n");
     for follower in [3, 4] {

@@ -113,8 +113,8 @@ impl Fixture {
         panic!("seed {}: {} stays empty", self.seed, path.display());
     }
 
-    /// Flips a bit in a batch other than the first or last of a replica. Returns the batch's
-    /// offsets.
+    /// Flips a bit in one of a replica's batches, other than its first or last. Returns the offsets
+    /// of that batch.
     fn corrupt_batch(&mut self, member: usize, partition: i32) -> Range<i64> {
         let path = PathBuf::from(format!(
             "/data/{TOPIC}-{partition}/00000000000000000000.log"
@@ -192,6 +192,7 @@ impl Fixture {
 
     /// Reads all records back, waits until all replicas are complete and intact, and checks the
     /// invariants.
+    // RENAME verify assert_fully_recovered
     fn verify(mut self) {
         // The CRC does not cover the base offset, so consumers may see wrong offsets until the
         // scrubber has checked the batch.

@@ -10,7 +10,7 @@ use simulator::{Cluster, ClusterSettings, WorkloadSettings};
 
 const TIMEOUT: Duration = Duration::from_secs(30);
 
-/// The partition directory is renamed before the flush reaches it.
+/// The deletion renames the partition directory before the pending flush of that directory runs.
 #[test]
 fn topic_deletion_during_first_flush_does_not_stop_broker() {
     let settings = ClusterSettings {

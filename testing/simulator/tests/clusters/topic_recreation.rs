@@ -20,6 +20,7 @@ const NOW: Now = Now {
     wall: Timestamp(1_000_000),
 };
 
+// RENAME open open_log
 fn open(disk: &SimDisk, topic: u128) -> (LogDirectory, PartitionLog) {
     let files = Arc::new(FileCache::new(Arc::new(disk.clone()), 4));
     let identity = ClusterIdentity {

@@ -9,6 +9,7 @@ use simulator::{Cluster, ClusterSettings};
 use crate::workload_fixture::{NODES, TOPIC, WorkloadFixture, member_index, seeds};
 
 #[derive(Clone, Copy)]
+// RENAME Store MetadataStore
 enum Store {
     Kraft,
     Zookeeper,

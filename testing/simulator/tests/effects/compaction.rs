@@ -16,6 +16,7 @@ const BASE_PROPERTIES: &str = "log.cleanup.policy=compact\n\
 const SHORT_BACKOFF: &str = "log.cleaner.backoff.ms=100\n";
 const DAY_MS: i64 = 24 * 3_600_000;
 
+// RENAME Case SettingCase
 struct Case {
     key: &'static str,
     value: &'static str,
@@ -43,6 +44,7 @@ impl Case {
         self
     }
 
+    // RENAME check assert_takes_effect
     fn check(&self, sources: Vec<ConfigSource>) {
         let backoff = if self.key == "log.cleaner.backoff.ms" {
             ""

@@ -56,7 +56,7 @@ fn unresponsive_active_controller_is_replaced_after_fetch_timeout() {
 #[test]
 fn candidate_retries_after_election_timeout_if_no_voter_responds() {
     let count_attempts = |line: &str| {
-        // Prevents retries within one election.
+        // The long backoff prevents vote requests from being retried within one election.
         let no_retries = "controller.quorum.retry.backoff.ms=60000\n";
         let mut fixture = Fixture::running(Layout::Combined(3), &format!("{no_retries}{line}"));
         fixture.run_for_ms(2000);

@@ -61,7 +61,7 @@ fn thread_count_update_is_limited_to_factor_of_two() {
             "{message}"
         );
     }
-    // Each limit is relative to the previous value.
+    // The allowed range of each update is relative to the previous thread count.
     for (value, error) in [("20", 0), ("40", 0), ("10", rejected)] {
         assert_eq!(change("2", value).0, error, "{value}");
     }
@@ -96,6 +96,7 @@ fn invalid_thread_count_does_not_fail_other_resources() {
 
 #[test]
 fn describe_configs_rejects_empty_group_name() {
+    // RENAME GROUPS GROUP_RESOURCE_TYPE
     const GROUPS: i8 = 32;
     let mut fixture = Fixture::running(Layout::Combined(1), "");
     let mut describe = |name: &str| {

@@ -30,7 +30,6 @@ pub(crate) const START_TIME_MS: i64 = 1_767_225_600_000;
 pub(crate) const TOPIC: &str = "orders";
 const HOUR_MS: i64 = 3_600_000;
 const TOPIC_RESOURCE: i8 = 2;
-/// The `BROKER` config resource type.
 pub(crate) const BROKER_RESOURCE: i8 = 4;
 
 /// A setting and where it is configured.
@@ -49,7 +48,7 @@ pub(crate) enum ConfigSource {
 }
 
 impl ConfigSource {
-    /// Returns the line to add to `server.properties`, if any.
+    // RENAME line properties_line
     pub(crate) fn line(&self) -> &str {
         match self {
             Self::File(line) => line,
@@ -133,7 +132,7 @@ impl Fixture {
         }
     }
 
-    /// Creates and starts the nodes.
+    // RENAME running start_new
     pub(crate) fn running(layout: Layout, properties: &str) -> Self {
         let mut fixture = Self::new(layout, properties);
         fixture.start();
@@ -174,7 +173,6 @@ impl Fixture {
         fixture
     }
 
-    /// Returns the node of the active controller.
     pub(crate) fn active_controller(&self) -> Option<usize> {
         let is_active = |member: &usize| {
             let controller = self.cluster.controller(*member);
@@ -218,12 +216,14 @@ impl Fixture {
         self.run_for_ms(1000);
     }
 
+    // RENAME alter alter_config
     fn alter(&mut self, resource: (i8, &str), key: &str, value: &str) {
         let (error, message) = self.try_alter(resource, key, value);
         assert_eq!(error, 0, "{key}: {message}");
     }
 
     /// Sends an IncrementalAlterConfigs request. Returns the error code and message.
+    // RENAME try_alter try_alter_config
     pub(crate) fn try_alter(
         &mut self,
         (kind, name): (i8, &str),
@@ -325,7 +325,6 @@ impl Fixture {
     }
 }
 
-/// Returns a batch with one record.
 pub(crate) fn single_record_batch(time: i64, value: &[u8]) -> Bytes {
     let mut builder = BatchBuilder::new(Offset::ZERO);
     builder.append(Timestamp(time), Some(b"key"), Some(value), &[]);

@@ -89,7 +89,6 @@ fn commit_request(metadata: &str) -> OffsetCommitRequest {
     }
 }
 
-/// Commits an offset and returns the error code.
 fn commit(fixture: &mut Fixture, metadata: &str) -> i16 {
     let response = fixture.send(8, &commit_request(metadata));
     response.topics[0].partitions[0].error_code

@@ -27,6 +27,7 @@ const PROPERTIES: &str = "authorizer.class.name=org.apache.kafka.metadata.author
 const OTHER_TOPIC: &str = "other";
 const TIMEOUT_MS: i32 = 600_000;
 /// Long enough for the leader to query the coordinator several times.
+// RENAME DETECTION_MS DETECTION_TIME_MS
 const DETECTION_MS: u64 = 80_000;
 
 /// An ACL resource type and name.
@@ -57,6 +58,7 @@ fn start_cluster() -> Fixture {
     wait_for_coordinator(fixture)
 }
 
+// RENAME with_leader_as_target send_to_leader
 fn with_leader_as_target(fixture: &mut Fixture, action: impl FnOnce(&mut Fixture)) {
     fixture.first_broker += 1;
     action(fixture);

@@ -333,7 +333,7 @@ fn check_transaction_api(check: &mut ApiCheck<'_>) -> bool {
                 ..Default::default()
             };
             check.send(3, &request, TXN_ID_DENIED);
-            // The version that brokers use.
+            // Brokers use version 5, which needs a cluster permission instead.
             let request = add_partitions_to_txn::AddPartitionsToTxnRequest::default();
             check.send(5, &request, CLUSTER_DENIED);
         }
@@ -499,11 +499,11 @@ const UNCHECKED_APIS: [ApiKey; 13] = [
     ApiKey::ApiVersions,
     ApiKey::SaslHandshake,
     ApiKey::SaslAuthenticate,
-    // These omit the resources that the client may not describe.
+    // These APIs omit the resources that the client may not describe.
     ApiKey::ListGroups,
     ApiKey::ListTransactions,
     ApiKey::DescribeCluster,
-    // These reject all unauthenticated clients.
+    // These APIs reject all unauthenticated clients.
     ApiKey::CreateDelegationToken,
     ApiKey::RenewDelegationToken,
     ApiKey::ExpireDelegationToken,

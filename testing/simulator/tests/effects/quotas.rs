@@ -219,7 +219,7 @@ fn replication_throttles_apply_from_every_config_source() {
     ] {
         for source in ConfigSource::for_broker_setting(key, "50000") {
             let mut fixture = start_reassignment("", &source, 20, node);
-            // 1 MB takes 20 s.
+            // At the throttled rate, copying 1 MB takes 20 s.
             assert!(!catches_up(&mut fixture, 14), "{source:?}");
             assert!(catches_up(&mut fixture, 30), "{source:?}");
         }

@@ -185,8 +185,8 @@ fn min_isr_applies_from_every_config_source() {
         sources.extend(others.map(|source| (source, rejected)));
         for (source, error) in sources {
             if let ConfigSource::OneBroker(key, value) = &source {
-                // Rejected as in Kafka: the leader and the controller must use the same value to
-                // maintain the ELR.
+                // As in Kafka, the change is rejected: the ELR requires that the leader and the
+                // controller use the same value.
                 let mut fixture = Fixture::running(layout, "");
                 let (error, message) = fixture.try_alter((BROKER_RESOURCE, "2"), key, value);
                 assert_eq!(error, ErrorCode::InvalidConfig.code(), "{message}");

@@ -13,6 +13,7 @@ const SEGMENT: &str = "00000000000000000000.log";
 const INDEX: &str = "00000000000000000000.index";
 
 /// A non-default value of a setting, and a check for its effect.
+// RENAME Case SettingCase
 struct Case {
     key: &'static str,
     value: &'static str,

@@ -43,6 +43,7 @@ impl Node for Sender {
 }
 
 /// Returns the times at which the requests completed successfully.
+// RENAME completions completion_times
 fn completions(
     request_bytes_in_flight_max: u64,
     sizes: &[usize],

@@ -85,6 +85,7 @@ fn start(name: &'static str, latency: DiskLatency) -> (Simulation, ProcessId, Ar
     (simulation, process, node)
 }
 
+// RENAME completed completion_second
 fn completed(node: &Flusher, job: JobId) -> Option<u64> {
     node.completed
         .lock()

@@ -16,6 +16,7 @@ pub(super) struct RetentionChecker {
     /// The observed batches that have not been deleted, by base offset.
     batches: BTreeMap<i64, ObservedBatch>,
     /// Deletions below this offset have been checked.
+    // RENAME start checked_below
     start: i64,
     newest_position: Option<Position>,
     partition: Option<(TopicId, TopicPartition)>,

@@ -154,7 +154,8 @@ impl ObservedOutcomes {
             if committed == Some(false) {
                 continue;
             }
-            // After a restart, the log may be compacted beyond the last stable offset.
+            // A restarted replica's last stable offset may be lower than the offset up to which its
+            // log was compacted.
             let is_unread = offset >= scan.last_stable;
             if is_unread || record.is_tombstone {
                 may_be_absent.insert(key);

@@ -10,7 +10,9 @@ use crate::clients::{Content, KeyedRecord, LogEntry};
 const VALUE: bool = false;
 const TOMBSTONE: bool = true;
 
-/// Transaction `n` writes key 0 at offset `2 * n`, and its marker follows.
+/// Builds a history in which transaction `n` writes key 0 at offset `2 * n`, followed by its
+/// marker.
+// RENAME history table_history
 fn history(transactions: &[(bool, TransactionStatus)]) -> TableHistory {
     let mut history = TableHistory::default();
     for (offset, &(is_tombstone, status)) in (0_i64..).step_by(2).zip(transactions) {
@@ -34,6 +36,7 @@ fn entry(offset: i64, content: Content) -> LogEntry {
 }
 
 /// Builds a scan from `(offset, is_delivered)` pairs.
+// RENAME scan build_scan
 fn scan(history: &TableHistory, records: &[(i64, bool)], last_stable: i64) -> Scan {
     let entries = records.iter().map(|&(offset, is_delivered)| {
         let (record, transaction) = history.writes[&(0, offset)];

@@ -25,14 +25,11 @@ use types::{BrokerId, Instant, Now};
 pub use observed::GroupSummary;
 use reads::CommittedReads;
 
-/// The settings of a [`GroupWorkload`].
 #[derive(Clone, Debug)]
 pub struct GroupSettings {
     /// The topic to commit offsets for. It is created if it does not exist.
     pub topic: String,
-    /// Number of partitions of the topic.
     pub partitions: i32,
-    /// Number of consumers.
     pub members: usize,
     /// Maximum time between a response and a consumer's next request.
     pub pause_max: Duration,
@@ -100,13 +97,17 @@ type Caller = Option<usize>;
 #[derive(Debug)]
 struct State {
     random: Random,
+    // RENAME observed summary
     observed: GroupSummary,
     consumers: Vec<Consumer>,
     in_flight: BTreeMap<CallId, (Caller, RequestKind)>,
+    // RENAME due due_callers
     due: BTreeMap<(Instant, u64), Caller>,
+    // RENAME next last_id
     next: u64,
     next_offset: i64,
     newest_generation: i32,
+    // RENAME created is_topic_created
     created: bool,
     coordinator: Option<(BrokerId, Endpoint)>,
     reads: CommittedReads,
@@ -121,7 +122,7 @@ pub struct GroupWorkload {
     state: Mutex<State>,
 }
 
-/// Longer than a rebalance.
+/// The client's request timeout. It must be longer than a rebalance.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(12);
 const RETRY_BACKOFF_MAX: Duration = Duration::from_millis(100);
 
@@ -162,8 +163,8 @@ impl GroupWorkload {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Summarizes the responses so far.
     #[must_use]
+    // RENAME observed summary
     pub fn observed(&self) -> GroupSummary {
         let state = self.state();
         let mut observed = state.observed.clone();
@@ -173,7 +174,6 @@ impl GroupWorkload {
         observed
     }
 
-    /// Returns the number of acknowledged commits.
     #[must_use]
     pub fn commits(&self) -> u64 {
         self.state().observed.commits

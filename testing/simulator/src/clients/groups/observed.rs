@@ -7,7 +7,6 @@ use std::collections::BTreeMap;
 pub struct GroupSummary {
     /// The highest acknowledged commit of each partition.
     pub acknowledged: BTreeMap<i32, i64>,
-    /// Number of acknowledged commits.
     pub commits: u64,
     /// The owning member ID, by generation and partition.
     pub owners: BTreeMap<(i32, i32), String>,

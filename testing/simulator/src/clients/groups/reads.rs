@@ -13,6 +13,7 @@ use types::BrokerId;
 /// same broker accepts a commit, or if it is never cleared.
 #[derive(Debug, Default)]
 pub(super) struct CommittedReads {
+    // RENAME latest latest_offsets
     latest: BTreeMap<i32, i64>,
     suspicions: BTreeMap<BrokerId, Vec<String>>,
     /// Number of successful offset fetches.
@@ -61,6 +62,7 @@ impl CommittedReads {
     }
 
     /// Returns the suspected violations that have not been cleared.
+    // RENAME unresolved unresolved_suspicions
     pub(super) fn unresolved(&self) -> impl Iterator<Item = &String> {
         self.suspicions.values().flatten()
     }

@@ -130,7 +130,6 @@ pub(super) fn join(member: &str, topic: &str) -> Frame {
     })
 }
 
-/// The result of a successful `JoinGroup` request.
 pub(super) struct JoinResult {
     pub(super) member: String,
     pub(super) generation: i32,

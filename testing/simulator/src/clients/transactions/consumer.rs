@@ -20,7 +20,6 @@ pub(crate) struct LogEntry {
     pub(crate) content: Content,
 }
 
-/// The content of a [`LogEntry`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Content {
     Record {
@@ -35,7 +34,6 @@ pub(crate) enum Content {
     },
 }
 
-/// The data of one partition in a fetch response.
 #[derive(Debug)]
 pub(super) struct FetchedData {
     pub(super) entries: Vec<LogEntry>,

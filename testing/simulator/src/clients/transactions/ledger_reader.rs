@@ -25,6 +25,7 @@ pub(crate) struct LedgerReader {
     end: Option<i64>,
     last_target: Option<Leader>,
     /// The leader that sent the latest response, and its last stable offset.
+    // RENAME stable last_stable_offset
     stable: Option<(Leader, i64)>,
 }
 

@@ -56,7 +56,7 @@ pub(crate) struct FinishedTransaction {
     pub(crate) outcome: TransactionOutcome,
 }
 
-/// The client history of the ledger topic.
+/// The writes to the `ledger` topic and the reads from it, as its clients observed them.
 #[derive(Debug, Default)]
 pub(crate) struct Ledger {
     /// Each producer's transactions appear in the order of completion.

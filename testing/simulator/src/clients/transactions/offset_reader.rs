@@ -13,6 +13,7 @@ use crate::clients::{ClientRequest, Context, Failure, Task, TaskAction};
 const RETRY_BACKOFF: Duration = Duration::from_millis(100);
 
 pub(crate) struct OffsetReader {
+    // RENAME number producer_number
     number: u32,
     group: Arc<str>,
     coordinator: Option<BrokerId>,

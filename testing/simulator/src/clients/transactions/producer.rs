@@ -25,11 +25,9 @@ pub struct TransactionalProducerSettings {
     pub transactional_id: Arc<str>,
     /// Whether the producer uses `transaction.version` 1, and so adds partitions explicitly.
     pub uses_transaction_v1: bool,
-    /// The transaction timeout.
     pub timeout: Duration,
     /// Maximum time between two transactions.
     pub pause_max: Duration,
-    /// The transactions to run.
     pub script: Script,
 }
 
@@ -40,15 +38,16 @@ struct Batch {
     bytes: Option<Bytes>,
 }
 
-/// The transaction in progress.
 struct OpenTransaction {
     summary: FinishedTransaction,
     batches: VecDeque<Batch>,
     /// Partitions added with `AddPartitionsToTxn`, in transaction version 1.
+    // RENAME added added_partitions
     added: BTreeSet<i32>,
     has_added_offsets: bool,
     /// Whether the offset still has to be committed.
     needs_offset_commit: bool,
+    // RENAME commits should_commit
     commits: bool,
     /// Whether any request of this transaction has been sent.
     has_begun: bool,
@@ -69,7 +68,6 @@ impl OpenTransaction {
     }
 }
 
-/// The type of the producer's request.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum RequestKind {
     FindCoordinator,
@@ -88,10 +86,13 @@ pub(crate) struct TransactionalProducer {
     group: Arc<str>,
     coordinator: Option<BrokerId>,
     group_coordinator: Option<BrokerId>,
+    // RENAME identity id_and_epoch
     identity: Option<ProducerIdAndEpoch>,
     /// The next sequence number of each partition.
     sequences: BTreeMap<i32, i32>,
+    // RENAME next next_transaction_number
     next: u64,
+    // RENAME open open_transaction
     open: Option<OpenTransaction>,
     /// Whether a batch has an unknown result. In transaction version 1, the producer then needs a
     /// new epoch to reset its sequence numbers.
@@ -128,6 +129,7 @@ impl TransactionalProducer {
         }
     }
 
+    // RENAME begin begin_transaction
     fn begin(&mut self, context: &mut Context<'_>) {
         let value = Value(self.settings.number, self.next);
         self.next += 1;
@@ -163,6 +165,7 @@ impl TransactionalProducer {
         });
     }
 
+    // RENAME finish finish_transaction
     fn finish(&mut self, context: &mut Context<'_>, result: TransactionOutcome) {
         let Some(open) = self.open.take() else {
             return;
@@ -238,6 +241,7 @@ impl TransactionalProducer {
         })
     }
 
+    // RENAME request build_request
     fn request(&mut self, context: &mut Context<'_>) -> Option<ClientRequest> {
         let id = &*self.settings.transactional_id;
         let version = self.version();
@@ -438,7 +442,7 @@ impl Task for TransactionalProducer {
         self.request_kind = kind;
         let has_begun = self.open.as_ref().is_some_and(|open| open.has_begun);
         if kind == RequestKind::EndTxn && !has_begun {
-            // No broker knows about the transaction.
+            // No request has been sent for this transaction, so no broker knows about it.
             self.finish(context, TransactionOutcome::Aborted);
             return TaskAction::Wait(RETRY_BACKOFF);
         }

@@ -16,7 +16,8 @@ pub enum Script {
     Ledger,
     /// Random transactions with keys and tombstones on partition 0 of the compacted `table` topic.
     Table,
-    /// One transaction in the idle partition of the table topic, committed at the given time.
+    /// One transaction in the otherwise idle partition of the `table` topic, committed at the given
+    /// time.
     CommitAt(Instant),
     /// One transaction in the idle partition, aborted at the given time. The producer then restarts
     /// and commits one transaction in partition 0.
@@ -32,10 +33,12 @@ pub(super) struct PlannedBatch {
 pub(super) struct PlannedTransaction {
     pub(super) batches: Vec<PlannedBatch>,
     pub(super) has_offset: bool,
+    // RENAME commits should_commit
     pub(super) commits: bool,
     /// The transaction stays open at least until this time.
     pub(super) open_until: Instant,
     /// Whether the producer requests a new epoch afterwards.
+    // RENAME restarts should_restart
     pub(super) restarts: bool,
 }
 
@@ -56,6 +59,7 @@ impl Script {
         }
     }
 
+    // RENAME transaction plan_transaction
     pub(super) fn transaction(self, number: u64, random: &mut Random) -> PlannedTransaction {
         let single = |partition, commits, open_until| {
             let (key, is_tombstone) = (0, false);

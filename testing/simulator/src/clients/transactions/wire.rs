@@ -67,9 +67,7 @@ fn decode<R: Request>(
         .map_err(|error| Failure::Unexpected(error.to_string()))
 }
 
-/// The `FindCoordinator` key type for a group.
 pub(super) const GROUP_KEY_TYPE: i8 = 0;
-/// The `FindCoordinator` key type for a transactional ID.
 pub(super) const TRANSACTION_KEY_TYPE: i8 = 1;
 
 pub(super) fn find_coordinator(key: &str, key_type: i8) -> Frame {

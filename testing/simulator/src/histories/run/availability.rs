@@ -29,6 +29,7 @@ const FIRST_PRODUCER: u32 = 4000;
 struct Period {
     start: Instant,
     /// The partitions that have a healthy majority.
+    // RENAME available available_partitions
     available: Vec<PartitionKey>,
 }
 

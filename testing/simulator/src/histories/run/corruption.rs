@@ -76,7 +76,6 @@ pub(super) fn batch_ranges_below(bytes: &[u8], end: i64) -> Vec<Range<u64>> {
     ranges
 }
 
-/// Reads the recovery point checkpoint of a disk.
 fn read_recovery_points(disk: &SimDisk) -> Vec<(String, i64)> {
     let read = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
     let text = disk.inspect(Path::new(RECOVERY_POINTS), read);

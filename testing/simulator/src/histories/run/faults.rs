@@ -241,9 +241,9 @@ impl Run {
             && (self.data_losses.contains_key(&member) || self.is_fully_in_sync())
     }
 
-    /// Returns whether every voter except `member` has all committed metadata. This is required
-    /// before restoring that node's disk from an old copy, which silently drops records that it had
-    /// acknowledged.
+    /// Returns whether every voter except `member` has all committed metadata. Only then may the
+    /// disk of `member` be restored from an old copy, which silently drops metadata records that
+    /// `member` had acknowledged.
     fn are_other_voters_caught_up(&self, member: usize) -> bool {
         if self.plan.zookeeper.is_some() || self.plan.memory_store_faults.is_some() {
             return true;
@@ -324,10 +324,12 @@ impl Run {
         );
     }
 
-    /// Returns whether filling this node's disk could make the controller wrongly assume that it
-    /// lost data, at a time when another node really did. This happens if an unregistered broker
-    /// has no space to save its registration request. If all replicas appear to have lost data, the
-    /// controller elects the last known leader (KIP-966), which may lose records.
+    /// Returns whether it is unsafe to fill this node's disk, because the controller could wrongly
+    /// conclude that the node lost data while another node really has.
+    ///
+    /// An unregistered broker with a full disk cannot save its registration request, which looks
+    /// like a data loss. If all replicas appear to have lost data, the controller elects the last
+    /// known leader (KIP-966), which may lose records.
     fn would_appear_to_lose_data(&self, member: usize) -> bool {
         let broker = self.cluster.broker(member);
         !self.data_losses.is_empty() && broker.is_none_or(|broker| !broker.is_registered())
@@ -446,7 +448,7 @@ impl Run {
                 self.slow_down_disk(member, DiskDelay { operation, flush }, time)
             }
             TransientDiskFault::KeepsNoPace(time) => {
-                // Longer than `replica.lag.time.max.ms` in any plan.
+                // The flush delay exceeds `replica.lag.time.max.ms` in every plan.
                 let (operation, flush) = (Duration::ZERO, Duration::from_secs(12));
                 self.slow_down_disk(member, DiskDelay { operation, flush }, time)
             }

@@ -13,8 +13,8 @@ use crate::histories::fault::{Fault, Target, TransientDiskFault};
 const CATCHES_UP_AT: Duration = Duration::from_millis(2_000);
 /// When the follower loses its records. By then the leader has requested the ISR expansion.
 const LOSES_RECORDS_AT: Duration = Duration::from_millis(2_400);
-/// How long the request is delayed: long enough for the follower to register again, but shorter
-/// than the leader's session timeout.
+/// How long the leader's `AlterPartition` request is delayed: long enough for the follower to
+/// register again, but shorter than the leader's session timeout.
 const REQUEST_DELAY: Duration = Duration::from_millis(1_400);
 const DOWNTIME: Duration = Duration::from_millis(50);
 

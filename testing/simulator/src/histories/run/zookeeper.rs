@@ -11,7 +11,6 @@ use crate::histories::fault::ZookeeperFault;
 const LOST_ONE_IN: u64 = 60;
 
 impl Run {
-    /// Injects a ZooKeeper fault. Returns whether it had an effect.
     pub(super) fn inject_zookeeper_fault(&mut self, fault: ZookeeperFault) -> bool {
         if self.plan.zookeeper.is_none() {
             return false;

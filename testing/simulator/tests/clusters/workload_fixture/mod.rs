@@ -191,16 +191,15 @@ impl WorkloadFixture {
     }
 }
 
-/// The result of a run.
 pub(crate) struct RunResult {
     pub(crate) violations: Vec<String>,
     pub(crate) observed: WorkloadSummary,
+    // RENAME lines trace_lines
     pub(crate) lines: Vec<String>,
     pub(crate) digest: u64,
 }
 
 impl WorkloadFixture {
-    /// Returns the node of the active controller.
     pub(crate) fn active_controller(&self) -> Option<usize> {
         let active = |member: &usize| {
             let controller = self.cluster.controller(*member);
@@ -238,7 +237,6 @@ impl WorkloadFixture {
     }
 }
 
-/// Converts a broker ID to a node index.
 pub(crate) fn member_index(broker: BrokerId) -> usize {
     usize::try_from(broker.0 - 1).expect("a broker")
 }

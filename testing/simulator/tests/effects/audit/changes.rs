@@ -17,6 +17,7 @@ use crate::fixture::{BROKER_RESOURCE, Fixture, Layout, TOPIC};
 /// The user whose quotas the tests change.
 pub(super) const QUOTA_USER: &str = "dave";
 /// A topic on which the client is denied every operation except `Describe`.
+// RENAME PROTECTED PROTECTED_TOPIC
 const PROTECTED: &str = "payroll";
 
 /// Sends a request and asserts the summaries of its audit lines.
@@ -60,6 +61,7 @@ fn check_auto_creation(fixture: &mut Fixture) {
     );
 }
 
+// RENAME create_topics check_create_topics
 fn create_topics(fixture: &mut Fixture) {
     let topic = |name: &str| create_topics::CreatableTopic {
         name: name.into(),
@@ -89,6 +91,7 @@ fn create_topics(fixture: &mut Fixture) {
     );
 }
 
+// RENAME delete_topics check_delete_topics
 fn delete_topics(fixture: &mut Fixture) {
     fixture.create_topic("obsolete", 1, &[]);
     let image = fixture.cluster.broker(0).expect("a broker").image();
@@ -106,6 +109,7 @@ fn delete_topics(fixture: &mut Fixture) {
     );
 }
 
+// RENAME create_partitions check_create_partitions
 fn create_partitions(fixture: &mut Fixture) {
     fixture.create_topic("growing", 1, &[]);
     let topic = |name: &str| create_partitions::CreatePartitionsTopic {
@@ -129,6 +133,7 @@ fn create_partitions(fixture: &mut Fixture) {
     );
 }
 
+// RENAME delete_records check_delete_records
 fn delete_records(fixture: &mut Fixture) {
     assert!(fixture.write(0, 10) && fixture.write(0, 10));
     let topic = |name: &str| delete_records::DeleteRecordsTopic {
@@ -165,6 +170,7 @@ fn commit_at_first_broker(fixture: &mut Fixture, group: &str) {
     fixture.run_for_ms(3000);
 }
 
+// RENAME delete_groups check_delete_groups
 fn delete_groups(fixture: &mut Fixture) {
     commit_at_first_broker(fixture, "billing");
     let request = delete_groups::DeleteGroupsRequest {
@@ -173,6 +179,7 @@ fn delete_groups(fixture: &mut Fixture) {
     assert_audit_lines(fixture, 2, &request, &["delete_group GROUP billing"]);
 }
 
+// RENAME delete_offsets check_delete_offsets
 fn delete_offsets(fixture: &mut Fixture) {
     commit_at_first_broker(fixture, "shipping");
     let topic = |name: &str| offset_delete::OffsetDeleteRequestTopic {
@@ -221,6 +228,7 @@ fn check_acl_changes(fixture: &mut Fixture) {
     );
 }
 
+// RENAME alter_configs check_alter_configs
 fn alter_configs(fixture: &mut Fixture) {
     fixture.create_topic("configured", 1, &[("segment.ms", SECRET)]);
     let mut request = alter_configs::AlterConfigsRequest {
@@ -241,6 +249,7 @@ fn alter_configs(fixture: &mut Fixture) {
     );
 }
 
+// RENAME incremental_alter_configs check_incremental_alter_configs
 fn incremental_alter_configs(fixture: &mut Fixture) {
     use incremental_alter_configs::*;
     let resource = |(resource_type, name, key): (i8, &str, &str)| AlterConfigsResource {
@@ -269,6 +278,7 @@ fn incremental_alter_configs(fixture: &mut Fixture) {
     assert_audit_lines(fixture, 1, &request, &expected);
 }
 
+// RENAME reassign check_reassignment
 fn reassign(fixture: &mut Fixture) {
     fixture.create_topic("moving", 1, &[]);
     assert_audit_lines(
@@ -280,6 +290,7 @@ fn reassign(fixture: &mut Fixture) {
     fixture.run_for_ms(3000);
 }
 
+// RENAME elect_leaders check_elect_leaders
 fn elect_leaders(fixture: &mut Fixture) {
     fixture.create_topic("elected", 2, &[]);
     fixture.send(0, &reassignment("elected", &[2, 1]));
@@ -299,6 +310,7 @@ fn elect_leaders(fixture: &mut Fixture) {
     );
 }
 
+// RENAME set_log_dir check_log_dir_change
 fn set_log_dir(fixture: &mut Fixture) {
     use alter_replica_log_dirs::*;
     fixture.create_topic("elsewhere", 1, &[]);
@@ -404,6 +416,7 @@ fn audit_lines_of_delegation_tokens_include_owner() {
     send_forwarded(fixture, 2, &expire, "delete_token USER erin");
 }
 
+// RENAME update_features check_update_features
 fn update_features(fixture: &mut Fixture) {
     let feature_updates = vec![update_features::FeatureUpdateKey {
         feature: Text::from("transaction.version"),
@@ -478,7 +491,7 @@ fn check_changes(fixture: &mut Fixture, store: Store, api: ApiKey) {
         AlterClientQuotas => check_quota_changes(fixture),
         AlterUserScramCredentials => check_credential_changes(fixture),
         UpdateFeatures if store == Store::Kraft => update_features(fixture),
-        // These have tests of their own, or need KRaft.
+        // These APIs have their own tests, or need KRaft.
         CreateDelegationToken
         | RenewDelegationToken
         | ExpireDelegationToken
@@ -512,7 +525,7 @@ fn check_changes(fixture: &mut Fixture, store: Store, api: ApiKey) {
         | AllocateProducerIds
         | AssignReplicasToDirs
         | ControllerRegistration => {}
-        // Queries.
+        // Read-only APIs.
         ApiVersions
         | ListOffsets
         | OffsetFetch

@@ -42,6 +42,7 @@ impl<S: Subscriber> Layer<S> for CaptureLayer {
 }
 
 /// Returns the lines since the last call. The first call starts the capture.
+// RENAME take take_captured
 pub(super) fn take() -> CapturedLines {
     // Use a global subscriber: a scoped one misses call sites first reached on another thread.
     static INSTALL: Once = Once::new();
@@ -55,7 +56,6 @@ pub(super) fn take() -> CapturedLines {
     LINES.take()
 }
 
-/// Returns a string field of an audit line.
 pub(super) fn field<'a>(line: &'a Value, name: &str) -> &'a str {
     line[name]
         .as_str()

@@ -227,8 +227,7 @@ fn expected_denials(api: ApiKey) -> Vec<String> {
         | AlterUserScramCredentials => cluster("ALTER"),
         DescribeClientQuotas | ListConfigResources => cluster("DESCRIBE_CONFIGS"),
         AlterClientQuotas => cluster("ALTER_CONFIGS"),
-        // These filter their response, need no permission, or reject clients that have not
-        // authenticated.
+        // These APIs filter their response, need no permission, or reject unauthenticated clients.
         ListGroups
         | ListTransactions
         | DescribeCluster
