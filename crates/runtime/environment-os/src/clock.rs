@@ -42,7 +42,6 @@ impl Clock for OsClock {
     }
 }
 
-/// The operating system's random number generator.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct OsEntropy;
 

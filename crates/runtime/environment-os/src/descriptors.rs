@@ -5,10 +5,10 @@ use std::os::fd::{AsFd, AsRawFd as _};
 
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
-/// Divides the descriptor limit to give the number of descriptors reserved for log files and
-/// inter-node connections.
+/// The descriptor limit is divided by this number to get the number of descriptors reserved for log
+/// files and inter-node connections.
 const RESERVE_DIVISOR: u64 = 8;
-/// Maximum number of reserved descriptors.
+// RENAME RESERVED_MAX RESERVED_DESCRIPTORS_MAX
 const RESERVED_MAX: u64 = 512;
 
 /// Raises the soft limit on open files to the hard limit, as the JVM does at startup. Returns the
@@ -37,7 +37,7 @@ pub(crate) fn open_files_limit() -> u64 {
 }
 
 /// Returns whether a new connection's descriptor is in the reserved range. The kernel always
-/// allocates the lowest free number, so all lower descriptors were in use.
+/// allocates the lowest free number, so this means that all unreserved descriptors are in use.
 pub(crate) fn is_reserved(connection: &impl AsFd, privileged: bool) -> bool {
     let number = u64::try_from(connection.as_fd().as_raw_fd()).unwrap_or(0);
     number >= first_reserved(open_files_limit(), privileged)

@@ -34,7 +34,6 @@ const STORAGE_ERRORS: [Errno; 7] = [
     Errno::STALE,
 ];
 
-/// The local file system.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct OsDisk;
 
@@ -139,7 +138,6 @@ impl Disk for OsDisk {
     }
 }
 
-/// An open file.
 #[derive(Debug)]
 pub struct OsFile {
     file: fs::File,

@@ -27,6 +27,7 @@ pub struct DryRunDisk {
 
 /// The overlay's entry for a path.
 #[derive(Clone, Debug)]
+// RENAME Change OverlayEntry
 enum Change {
     Removed,
     Directory,
@@ -43,7 +44,6 @@ impl DryRunDisk {
         }
     }
 
-    /// Returns the IDs of the processes whose locks were ignored.
     pub fn lock_holders(&self) -> BTreeSet<u32> {
         lock(&self.lock_holders).clone()
     }
@@ -110,7 +110,6 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// Maps an empty path to the current directory.
 fn or_current_dir(path: &Path) -> &Path {
     match path.as_os_str().is_empty() {
         true => Path::new("."),

@@ -19,6 +19,7 @@ type FileId = (u64, u64);
 
 /// The files that this process has locked. They must not be opened again, because closing any
 /// descriptor of a file releases the process's `fcntl` lock on it.
+// RENAME LOCKED LOCKED_FILES
 static LOCKED: Mutex<BTreeSet<FileId>> = Mutex::new(BTreeSet::new());
 
 fn locked_files() -> MutexGuard<'static, BTreeSet<FileId>> {
@@ -112,7 +113,6 @@ pub(crate) fn find_lock_holder(file: &Metadata) -> Option<u32> {
     })
 }
 
-/// Returns the error for a lock that is already held.
 pub(crate) fn lock_held_error(process: Option<u32>) -> io::Error {
     let holder = process.map_or_else(
         || "another process".to_owned(),

@@ -21,7 +21,8 @@ pub(crate) struct ReadAhead {
     buffer: BytesMut,
     /// Number of buffered bytes already returned to the reader.
     consumed: usize,
-    /// Bytes received so far. A client gets no buffer until it has sent enough data to fill one.
+    /// Number of bytes received so far. No buffer is allocated for a client until it has sent
+    /// enough data to fill one.
     received: usize,
 }
 

@@ -13,7 +13,6 @@ use tokio_rustls::{TlsAcceptor, TlsConnector, TlsStream};
 
 use crate::read_ahead::ReadAhead;
 
-/// Timeout for a client's handshake.
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The TLS configuration of incoming (`ServerConfig`) or outgoing (`ClientConfig`) connections.
@@ -28,7 +27,6 @@ pub struct ReloadableTls<T> {
 pub enum Admission {
     /// The listener's settings are not known yet, so connections wait.
     Pending,
-    /// Connections are accepted.
     Open,
     /// The listener's settings are invalid, so connections are closed.
     Closed,
@@ -58,7 +56,6 @@ impl<T> ReloadableTls<T> {
         }
     }
 
-    /// Replaces the configuration for new connections.
     pub fn replace(&self, config: Arc<T>) {
         *self.current.write().unwrap_or_else(PoisonError::into_inner) = config;
     }
@@ -68,7 +65,6 @@ impl<T> ReloadableTls<T> {
     }
 }
 
-/// The reason why a client's handshake failed.
 #[derive(Debug)]
 pub(crate) struct FailedHandshake {
     pub(crate) reason: String,
@@ -96,7 +92,6 @@ impl ReloadableTls<ServerConfig> {
         })
     }
 
-    /// Performs the server side of the handshake.
     pub(crate) async fn accept(
         &self,
         stream: TcpStream,
@@ -118,7 +113,6 @@ impl ReloadableTls<ServerConfig> {
 }
 
 impl ReloadableTls<ClientConfig> {
-    /// Performs the client side of the handshake with `host`.
     pub(crate) async fn connect(
         &self,
         host: &str,

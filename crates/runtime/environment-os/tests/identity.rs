@@ -45,6 +45,7 @@ impl Node for PrincipalEcho {
 
 type Ca = CertifiedIssuer<'static, KeyPair>;
 
+// RENAME ca generate_ca
 fn ca() -> Ca {
     let mut params = CertificateParams::new(Vec::new()).expect("parameters");
     params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);

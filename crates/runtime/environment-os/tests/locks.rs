@@ -17,6 +17,7 @@ const LOCK_KIND_VAR: &str = "HIGHWATER_TEST_LOCK_KIND";
 const LOCK_PATH_VAR: &str = "HIGHWATER_TEST_LOCK_PATH";
 
 /// A child process that tries to take a lock, and holds it until dropped.
+// RENAME Contender LockContender
 struct Contender {
     child: Child,
     has_lock: bool,

@@ -11,8 +11,10 @@ use environment_os::OsDisk;
 use rustix::fs::{AtFlags, CWD, StatxFlags};
 
 /// Set in the child process that runs in its own mount namespace.
+// RENAME IN_NAMESPACE IN_NAMESPACE_VAR
 const IN_NAMESPACE: &str = "HIGHWATER_TEST_IN_MOUNT_NAMESPACE";
 
+// RENAME id mount_id_of
 fn id(path: &Path) -> String {
     OsDisk.boot_and_mount_id(path).unwrap()
 }
@@ -21,6 +23,7 @@ fn run(command: &mut Command) {
     assert!(command.status().unwrap().success(), "{command:?}");
 }
 
+// RENAME unshare unshare_command
 fn unshare() -> Command {
     let mut command = Command::new("unshare");
     command.args(["--user", "--map-root-user", "--mount"]);

@@ -53,6 +53,7 @@ fn in_memory_endpoint() -> Endpoint {
     }
 }
 
+// RENAME start start_driver
 fn start() -> (Driver, Receiver<String>) {
     let (sender, threads) = channel();
     let hosted = HostedNodeSpec {

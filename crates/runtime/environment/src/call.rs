@@ -9,7 +9,6 @@ use types::{BrokerId, Instant};
 
 use crate::Lane;
 
-/// A host and port to connect to.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Endpoint {
     /// Host name or IP address.
@@ -111,7 +110,6 @@ fn read_i16_at(frame: &Frame, position: usize) -> i16 {
     i16::from_be_bytes([next(), next()])
 }
 
-/// The response to a call.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Response {
     /// The API version of the request and the response.
@@ -126,7 +124,7 @@ pub struct Response {
 /// only its own lane.
 #[derive(Clone, Debug)]
 pub struct Call {
-    /// Returned with the response.
+    /// Identifies the call in [`Event::CallCompleted`](crate::Event::CallCompleted).
     pub id: CallId,
     pub peer: BrokerId,
     pub endpoint: Endpoint,
@@ -146,11 +144,9 @@ pub struct Call {
 /// error is `Refused` or `Unsupported`.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum CallError {
-    /// The connection was refused.
     Refused,
     /// The connection could not be established, or closed before the response arrived.
     Disconnected,
-    /// The deadline passed.
     TimedOut,
     /// The peer supports no API version that can express the request.
     Unsupported,

@@ -16,7 +16,6 @@ pub fn is_out_of_descriptors(error: &io::Error) -> bool {
     matches!(error.raw_os_error(), Some(ENFILE | EMFILE))
 }
 
-/// How to open a file.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum OpenMode {
     /// Opens an existing file for reading.
@@ -29,7 +28,6 @@ pub enum OpenMode {
     Truncate,
 }
 
-/// A directory entry.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct Entry {
     /// The file name, without the path.
@@ -63,7 +61,6 @@ pub trait Disk: Send + Sync + fmt::Debug {
 
     fn remove_file(&self, path: &Path) -> io::Result<()>;
 
-    /// Removes a directory and its contents.
     fn remove_dir_all(&self, path: &Path) -> io::Result<()>;
 
     fn exists(&self, path: &Path) -> bool;
@@ -77,7 +74,6 @@ pub trait Disk: Send + Sync + fmt::Debug {
         Err(io::ErrorKind::Unsupported.into())
     }
 
-    /// Returns the size and free space of the volume that holds `path`.
     fn usage(&self, path: &Path) -> io::Result<DiskUsage>;
 
     /// Returns an ID for the current boot and the mount that holds `path`. If the ID is unchanged
@@ -91,7 +87,6 @@ pub trait Disk: Send + Sync + fmt::Debug {
     /// is already locked.
     fn lock(&self, path: &Path) -> io::Result<Box<dyn Send + Sync>>;
 
-    /// Reads an entire file into memory.
     fn read(&self, path: &Path) -> io::Result<Vec<u8>> {
         let file = self.open(path, OpenMode::Read)?;
         let mut content = vec![0; usize::try_from(file.len()?).map_err(io::Error::other)?];

@@ -29,7 +29,6 @@ use types::Now;
 
 /// A source of monotonic and wall-clock time. The driver reads it once per event.
 pub trait Clock: Send + Sync {
-    /// Returns the current time.
     fn now(&self) -> Now;
 }
 

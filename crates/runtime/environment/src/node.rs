@@ -39,7 +39,7 @@ pub struct ConnectionInfo {
     /// The client's address, without the port.
     pub host: Arc<str>,
     pub principal: Arc<Principal>,
-    /// How the principal was established.
+    // RENAME login authentication
     pub login: AuthenticationState,
 }
 
@@ -75,7 +75,6 @@ impl ConnectionInfo {
     }
 }
 
-/// The authentication state of a connection.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum AuthenticationState {
     /// The listener does not use SASL. The principal comes from the client certificate, or is
@@ -88,7 +87,6 @@ pub enum AuthenticationState {
     Pending,
     /// The client has authenticated with SASL.
     Authenticated {
-        /// The name of the SASL mechanism.
         mechanism: &'static str,
         /// The deadline for re-authentication.
         until: Instant,
@@ -134,20 +132,22 @@ pub struct ConnectionRates {
     /// `quota.window.size.seconds`: the length of each window.
     pub window: Duration,
     /// `max.connection.creation.rate`, across all listeners.
+    // RENAME all node_rate
     pub all: Option<f64>,
     /// `max.connection.creation.rate` overrides, by listener name.
     pub by_listener: BTreeMap<String, f64>,
     /// `connection_creation_rate` quotas for specific addresses.
     pub by_address: BTreeMap<IpAddr, f64>,
     /// The default `connection_creation_rate` for every other address.
+    // RENAME per_address address_default
     pub per_address: Option<f64>,
 }
 
-/// Identifies a set of outgoing connections to one peer, regardless of endpoint.
+/// Selects a set of outgoing connections to one peer, regardless of endpoint.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+// RENAME Connections ConnectionSelector
 pub struct Connections {
     pub peer: BrokerId,
-    /// The role in which the peer is called.
     pub role: Role,
     /// The lane, or `None` for all lanes.
     pub lane: Option<Lane>,
@@ -184,7 +184,6 @@ pub enum Output {
     /// Completes with exactly one successful [`Event::JobCompleted`], which is delivered on that
     /// thread.
     Defer(JobId),
-    /// Send a request to the ZooKeeper client.
     Zookeeper(ZookeeperRequest),
     /// Limit the number of open connections across all of the node's listeners.
     LimitConnections {
@@ -195,7 +194,6 @@ pub enum Output {
         /// `max.connections.per.ip.overrides`, by address or host name.
         per_ip_overrides: BTreeMap<String, usize>,
     },
-    /// Limit the rate of new connections.
     LimitConnectionRates(ConnectionRates),
     /// Call [`Node::tick`] no later than this.
     WakeAt(Instant),
@@ -242,7 +240,6 @@ pub trait Node: Send + Sync {
         Reply::Close("clients take no requests".into())
     }
 
-    /// Handles an event.
     fn on(&self, now: Now, event: Event, out: &mut Vec<Output>);
 
     /// Runs the timers that are due. Also called once at startup, before any request.

@@ -36,13 +36,14 @@ pub enum AclPolicy {
     /// unauthenticated session cannot create znodes.
     Secure {
         /// Paths that anyone can modify.
+        // RENAME open open_paths
         open: Vec<String>,
         /// Path prefixes of znodes that only the creator can read.
+        // RENAME secret secret_prefixes
         secret: Vec<String>,
     },
 }
 
-/// The ACL of a znode.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum ZnodeAcl {
     /// Everyone has full access.
@@ -85,7 +86,6 @@ impl fmt::Debug for ZookeeperCredentials {
     }
 }
 
-/// TLS settings for ZooKeeper connections.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ZookeeperClientTls {
     /// `zookeeper.ssl.truststore.location`: a PEM file with the trusted CA certificates.
@@ -97,12 +97,13 @@ pub struct ZookeeperClientTls {
     /// match its host name.
     pub verifies_host: bool,
     /// Whether `zookeeper.ssl.enabled.protocols` includes TLS 1.2.
+    // RENAME allows_1_2 allows_tls_1_2
     pub allows_1_2: bool,
     /// Whether `zookeeper.ssl.enabled.protocols` includes TLS 1.3.
+    // RENAME allows_1_3 allows_tls_1_3
     pub allows_1_3: bool,
 }
 
-/// The settings of the ZooKeeper client.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ZookeeperClientSettings {
     /// `zookeeper.connect`, without the chroot.
@@ -114,6 +115,7 @@ pub struct ZookeeperClientSettings {
     /// servers.
     pub connection_timeout: Duration,
     /// `zookeeper.set.acl`.
+    // RENAME access acl_policy
     pub access: AclPolicy,
     /// Credentials for SASL DIGEST-MD5, or `None` for an unauthenticated session.
     pub login: Option<ZookeeperCredentials>,
@@ -173,7 +175,6 @@ pub enum Operation {
         /// Whether descendants are watched too.
         recursive: bool,
     },
-    /// Removes a watch.
     Unwatch {
         path: String,
         /// Must match the watch being removed.
@@ -227,7 +228,6 @@ impl Write {
         }
     }
 
-    /// Prefixes the path with `chroot`.
     pub fn prepend_chroot(&mut self, chroot: &str) {
         match self {
             Self::Create { path, .. }
@@ -239,22 +239,23 @@ impl Write {
     }
 }
 
-/// The metadata of a znode.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct Stat {
     /// The zxid of the transaction that created the znode.
+    // RENAME created created_zxid
     pub created: i64,
     /// The zxid of the last transaction that changed its data.
+    // RENAME modified modified_zxid
     pub modified: i64,
     /// Number of changes to its data.
     pub version: i32,
     /// The session ID of an ephemeral znode's owner; zero for a persistent znode.
+    // RENAME owner ephemeral_owner
     pub owner: i64,
-    /// Number of children.
+    // RENAME children child_count
     pub children: i32,
 }
 
-/// The result of a successful operation.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum OperationResponse {
     /// The result of [`Operation::Get`].
@@ -268,7 +269,6 @@ pub enum OperationResponse {
     Done,
 }
 
-/// The error of a failed operation.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum ZookeeperError {
     /// The znode, or the parent of a new znode, does not exist.
@@ -276,7 +276,6 @@ pub enum ZookeeperError {
     NoNode,
     #[error("the znode exists already")]
     NodeExists,
-    /// The znode does not have the expected version.
     #[error("the znode has another version")]
     BadVersion,
     #[error("the znode has children")]
@@ -284,7 +283,6 @@ pub enum ZookeeperError {
     /// One change in a write failed, so none was applied.
     #[error("change {index} of a write: {error}")]
     WriteFailed {
-        /// The index of the failed change.
         index: usize,
         error: Box<ZookeeperError>,
     },
@@ -318,12 +316,12 @@ fn describe_error_code(code: i32) -> String {
     message.to_owned()
 }
 
-/// The state of a session.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum SessionState {
     /// The session is connected and has no watches. Reported again after every reconnect.
     Connected {
-        /// ZooKeeper's session ID, which is the `owner` of the session's ephemeral znodes.
+        /// ZooKeeper's session ID, which is the `ephemeral_owner` of the session's ephemeral
+        /// znodes.
         id: i64,
         /// The negotiated session timeout.
         timeout: Duration,
@@ -355,9 +353,7 @@ pub enum Change {
 /// An event from the driver's ZooKeeper client.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum ZookeeperEvent {
-    /// A session changed state.
     Session(SessionNumber, SessionState),
-    /// An operation completed.
     Done(OperationId, Result<OperationResponse, ZookeeperError>),
     /// A watch fired for the given path.
     Changed(SessionNumber, String, Change),

@@ -57,8 +57,8 @@ pub struct PeerKey {
 }
 
 impl PeerKey {
-    /// Returns the key of the connection that `call` uses.
     #[must_use]
+    // RENAME of for_call
     pub fn of(call: &Call) -> Self {
         Self {
             peer: call.peer,
@@ -105,6 +105,7 @@ struct PendingCall {
 }
 
 #[derive(Debug)]
+// RENAME InFlight InFlightRequest
 struct InFlight {
     kind: RequestKind,
     version: i16,
@@ -112,7 +113,6 @@ struct InFlight {
     deadline: Instant,
 }
 
-/// The purpose of an in-flight request.
 #[derive(Debug)]
 enum RequestKind {
     Call(PendingCall),
@@ -138,7 +138,6 @@ impl RequestKind {
     }
 }
 
-/// The result of choosing the API version for a call.
 enum VersionChoice {
     Version(i16),
     /// The peer's versions are not known yet.
@@ -178,6 +177,7 @@ pub struct Peer {
     dial_not_before: Instant,
     last_used: Instant,
     /// Bytes transferred since the timeouts were last restarted.
+    // RENAME transferred transferred_bytes
     transferred: u64,
 }
 
@@ -416,7 +416,6 @@ impl Peer {
         }
     }
 
-    /// Returns the buffer to read into.
     pub fn read_buffer(&mut self) -> Limit<&mut BytesMut> {
         self.reader.read_buffer(None)
     }
@@ -492,7 +491,6 @@ impl Peer {
         self.reader.take_buffer()
     }
 
-    /// Provides a read buffer.
     pub fn give_buffer(&mut self, buffer: BytesMut) {
         self.reader.give_buffer(buffer);
     }

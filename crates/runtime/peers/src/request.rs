@@ -55,7 +55,6 @@ where
     })
 }
 
-/// Decodes the response to a request of type `R`.
 pub fn parse_response<R: Request>(response: Response) -> Result<R::Response, DecodeError> {
     decode_response::<R>(response.version, response.frame).map(|(_, response)| response)
 }

@@ -11,7 +11,6 @@ use protocol::{ErrorCode, Request, decode_response, encode_request};
 const HANDSHAKE_VERSION: i16 = 1;
 const AUTHENTICATE_VERSION: i16 = 1;
 
-/// A SASL exchange in progress.
 #[derive(Debug)]
 pub(crate) struct SaslExchange {
     client: SaslClient,
@@ -38,7 +37,6 @@ impl SaslExchange {
         }
     }
 
-    /// Encodes the next request.
     pub(crate) fn next_request(&self, correlation_id: i32) -> Option<Frame> {
         match &self.message {
             None => {
@@ -56,7 +54,6 @@ impl SaslExchange {
         }
     }
 
-    /// Handles the response to the last request.
     pub(crate) fn on_response(&mut self, response: Bytes) -> SaslStep {
         let unreadable = || SaslStep::Failed("its response cannot be parsed".to_owned());
         if self.message.is_none() {

@@ -12,7 +12,6 @@ use protocol::{decode_response, encode_request};
 /// The version of the ApiVersions request. Every possible cluster member supports it.
 const API_VERSIONS_VERSION: i16 = 3;
 
-/// Encodes an ApiVersions request.
 pub(crate) fn api_versions_request(correlation_id: i32) -> Option<Frame> {
     let request = ApiVersionsRequest {
         client_software_name: "highwater".into(),
@@ -61,6 +60,7 @@ impl SupportedVersions {
     }
 
     /// Returns the highest version that both nodes support.
+    // RENAME choose choose_version
     pub(crate) fn choose(&self, api: i16, versions: &Versions) -> Option<i16> {
         match (versions, self.range(api)) {
             (Versions::Exactly(version), _) => Some(*version),

@@ -1,8 +1,9 @@
 //! Memory for requests in flight, shared by all connections.
 //!
 //! Bytes are charged as they arrive, not when the length prefix announces them. Above the limit, a
-//! connection may read only if it holds at most [`SMALL_BYTES_MAX`], or if it has an [`Overdraft`]:
-//! permission to finish one request, so that partly received requests cannot deadlock.
+//! connection may read only if it holds at most [`SMALL_REQUEST_BYTES_MAX`], or if it has an
+//! [`Overdraft`]: permission to finish one request, so that partly received requests cannot
+//! deadlock.
 //!
 //! Only one client at a time gets an overdraft. Replication and control requests get theirs from a
 //! separate reserve, a quarter of the limit, so they never wait for clients. Total memory is
@@ -15,6 +16,7 @@ use std::task::Waker;
 use crate::traffic::Traffic;
 
 /// Number of bytes that a connection may hold even when the budget is exhausted.
+// RENAME SMALL_BYTES_MAX SMALL_REQUEST_BYTES_MAX
 pub const SMALL_BYTES_MAX: usize = 16 << 10;
 
 /// Permission to read one request although the budget is exhausted.
@@ -26,6 +28,7 @@ pub(crate) struct Overdraft {
 
 /// A pool of overdrafts. It grants them while their total size is below `bytes_max`.
 #[derive(Debug)]
+// RENAME Reserve OverdraftPool
 struct Reserve {
     bytes_max: u64,
     granted_bytes: AtomicU64,
@@ -89,6 +92,7 @@ impl Budget {
         }
     }
 
+    // RENAME reserve overdraft_pool
     fn reserve(&self, traffic: Traffic) -> &Reserve {
         match traffic {
             Traffic::Client => &self.client_reserve,
@@ -96,7 +100,6 @@ impl Budget {
         }
     }
 
-    /// Returns whether an overdraft is available.
     pub(crate) fn has_overdraft(&self, traffic: Traffic) -> bool {
         let reserve = self.reserve(traffic);
         reserve.granted_bytes.load(Ordering::SeqCst) < reserve.bytes_max
@@ -129,6 +132,7 @@ impl Budget {
         self.has_waiters.store(true, Ordering::SeqCst);
     }
 
+    // RENAME wake wake_waiters
     fn wake(&self) {
         if self.has_waiters.swap(false, Ordering::SeqCst) {
             let waiting =

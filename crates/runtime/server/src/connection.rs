@@ -52,7 +52,6 @@ impl Default for Limits {
     }
 }
 
-/// The reason why the server closes a connection.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum CloseReason {
     /// A request has an invalid length.
@@ -70,7 +69,6 @@ pub enum CloseReason {
     Stalled,
     /// An unauthenticated client sent a request with an invalid length.
     FrameBeforeAuthentication(FrameError),
-    /// The client did not authenticate in time.
     AuthenticationTimeout,
 }
 
@@ -122,6 +120,7 @@ impl fmt::Display for CloseReason {
 
 /// A request that has started but whose response has not been written yet.
 #[derive(Debug)]
+// RENAME Slot RequestSlot
 struct Slot {
     charged_bytes: usize,
     concurrency: Concurrency,
@@ -157,6 +156,7 @@ pub struct Connection {
     writer: FrameWriter,
     slots: VecDeque<Slot>,
     pipeline: Pipeline,
+    // RENAME blocked blocked_request
     blocked: Option<BlockedRequest>,
     /// Whether the first bytes have been checked and do not belong to another protocol.
     speaks_kafka: bool,
@@ -177,6 +177,7 @@ pub struct Connection {
     throttle_time: Duration,
     /// The connection is muted until this time.
     throttled_until: Instant,
+    // RENAME closing close_reason
     closing: Option<CloseReason>,
 }
 
@@ -490,7 +491,7 @@ impl Connection {
             if self.slots.is_empty() {
                 return self.close(CloseReason::AuthenticationTimeout);
             }
-            // The client is waiting for the server, so extend the deadline.
+            // A request is in flight, so the delay is the server's. Extend the deadline.
             self.authentication_deadline = now + AUTHENTICATION_TIMEOUT;
         }
         if self.has_large_partial_request() && now >= self.stall_deadline() {
@@ -522,7 +523,6 @@ impl Connection {
         self.reader.take_buffer()
     }
 
-    /// Provides a read buffer.
     pub fn give_buffer(&mut self, buffer: BytesMut) {
         self.reader.give_buffer(buffer);
     }

@@ -2,7 +2,6 @@
 
 use std::fmt;
 
-/// A protocol other than Kafka's.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum ForeignProtocol {
     Tls,
@@ -13,6 +12,7 @@ pub enum ForeignProtocol {
 }
 
 /// First bytes of HTTP requests: the methods, and the preface of HTTP/2.
+// RENAME HTTP HTTP_PREFIXES
 const HTTP: [&[u8; 4]; 10] = [
     b"GET ", b"HEAD", b"POST", b"PUT ", b"DELE", b"OPTI", b"PATC", b"CONN", b"TRAC", b"PRI ",
 ];

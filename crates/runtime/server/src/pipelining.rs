@@ -6,7 +6,7 @@
 
 use protocol::{ApiKey, Listener};
 
-/// The other requests with which a request may overlap.
+/// Determines which other requests of the connection may be in flight together with a request.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Concurrency {
     /// Starts only when no earlier request is in flight.
@@ -21,6 +21,7 @@ pub(crate) enum Concurrency {
 
 impl Concurrency {
     /// Classifies a request by the API key at the start of its header.
+    // RENAME of of_request
     pub(crate) fn of(request: &[u8]) -> Self {
         let key = request.first_chunk().map(|key| i16::from_be_bytes(*key));
         match key.and_then(ApiKey::from_code) {

@@ -6,6 +6,7 @@ use protocol::{ApiKey, Listener};
 /// The class of a request, which determines the memory pool that it uses once the
 /// [`Budget`](crate::Budget) is exhausted.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+// RENAME Traffic TrafficClass
 pub(crate) enum Traffic {
     /// Requests of clients, including forwarded ones.
     Client,
@@ -17,6 +18,7 @@ impl Traffic {
     /// Classifies a request by its listener and API key. The replica ID comes at the end of a Fetch
     /// request and is not available yet, so consumers on the inter-broker listener are treated as
     /// followers.
+    // RENAME of of_request
     pub(crate) fn of(from: &ConnectionInfo, request: &[u8]) -> Self {
         if !from.privileged || from.login == AuthenticationState::Pending {
             return Self::Client;

@@ -5,7 +5,6 @@ use types::{Offset, ProducerId};
 
 use crate::snapshot::{FieldReader, StateFileError};
 
-/// Size of an encoded entry in bytes.
 pub const ABORTED_TRANSACTION_LEN: usize = 34;
 
 const VERSION: i16 = 0;
@@ -53,6 +52,7 @@ impl AbortedTransaction {
 /// Decodes a whole index. Returns `None` if it is malformed: it has a partial entry, an entry of
 /// another version, or offsets that are out of order.
 #[must_use]
+// RENAME decode_aborted decode_transaction_index
 pub fn decode_aborted(content: &[u8]) -> Option<Vec<AbortedTransaction>> {
     let chunks = content.chunks(ABORTED_TRANSACTION_LEN);
     let entries = chunks.map(|chunk| {
@@ -64,8 +64,8 @@ pub fn decode_aborted(content: &[u8]) -> Option<Vec<AbortedTransaction>> {
     is_ascending.then_some(entries)
 }
 
-/// The result of searching one transaction index.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
+// RENAME AbortedSearch AbortedSearchResult
 pub struct AbortedSearch {
     /// Aborted transactions that overlap the offset range.
     pub transactions: Vec<AbortedTransaction>,

@@ -6,6 +6,7 @@
 use types::Timestamp;
 
 /// Minimum time to keep a producer loaded from a snapshot, so that it can retry after a restart.
+// RENAME LOADED_GRACE_MS SNAPSHOT_LOAD_GRACE_MS
 const LOADED_GRACE_MS: i64 = 60 * 60 * 1000;
 
 /// The activity of one producer. It is kept in memory only.
@@ -13,6 +14,7 @@ const LOADED_GRACE_MS: i64 = 60 * 60 * 1000;
 pub(crate) struct Activity {
     /// The time of the first expiration check since the last write or since loading.
     idle_since: Option<Timestamp>,
+    // RENAME is_loaded is_from_snapshot
     is_loaded: bool,
 }
 

@@ -37,7 +37,6 @@ impl LeaderEpochs {
         Self::default()
     }
 
-    /// Returns all entries, oldest first.
     #[must_use]
     pub fn entries(&self) -> &[EpochStart] {
         &self.entries

@@ -69,6 +69,7 @@ impl ProducerEntry {
             .map_or(NO_SEQUENCE, |batch| batch.last_sequence)
     }
 
+    // RENAME check check_append
     pub(crate) fn check(
         &self,
         append: &ProducerAppend,

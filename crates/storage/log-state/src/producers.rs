@@ -17,7 +17,6 @@ pub struct TransactionEnd {
     pub producer_id: ProducerId,
     pub producer_epoch: ProducerEpoch,
     pub coordinator_epoch: i32,
-    /// True for a commit, false for an abort.
     pub committed: bool,
     pub timestamp: Timestamp,
 }
@@ -117,6 +116,7 @@ impl Producers {
 
     /// Returns whether the log has no batch from the producer's current epoch.
     #[must_use]
+    // RENAME has_no_batch_of has_no_batch_in_current_epoch
     pub fn has_no_batch_of(&self, producer_id: ProducerId) -> bool {
         let entry = self.entries.get(&producer_id);
         entry.is_none_or(|entry| entry.batches.is_empty())

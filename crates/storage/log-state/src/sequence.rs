@@ -15,7 +15,6 @@ pub struct ProducerAppend {
     pub last_sequence: i32,
     /// Offset of the last record, relative to the base offset.
     pub last_offset_delta: i32,
-    /// Largest record timestamp in the batch.
     pub max_timestamp: Timestamp,
     pub transactional: bool,
 }

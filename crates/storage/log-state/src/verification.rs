@@ -28,7 +28,7 @@ pub enum Verification {
     Verified(VerificationGuard),
 }
 
-/// A batch that would open a transaction in a log.
+/// The producer fields of a batch that would open a transaction in a log.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct FirstBatch {
     pub producer_id: ProducerId,
@@ -127,6 +127,7 @@ impl Verifications {
     }
 
     /// Invalidates the pending verification after the producer has appended a batch.
+    // RENAME end invalidate
     pub fn end(&mut self, producer_id: ProducerId) {
         self.pending.remove(&producer_id);
     }

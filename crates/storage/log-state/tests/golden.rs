@@ -6,6 +6,7 @@ use std::path::Path;
 use log_state::{AbortedTransaction, Producers, StateFileError, search_aborted};
 use types::{Offset, ProducerEpoch, ProducerId, Timestamp};
 
+// RENAME TIME TIMESTAMP_MS
 const TIME: i64 = 1_700_000_000_000;
 
 fn read_golden_file(name: &str) -> Vec<u8> {

@@ -93,6 +93,7 @@ proptest! {
     }
 }
 
+// RENAME starts epoch_starts
 fn starts(pairs: &[(i32, i64)]) -> Vec<EpochStart> {
     let start = |&(epoch, offset)| EpochStart {
         epoch: LeaderEpoch(epoch),

@@ -25,6 +25,7 @@ fn append(id: i64, epoch: i16, base_sequence: i32, count: i32) -> ProducerAppend
     }
 }
 
+// RENAME transactional transactional_batch
 fn transactional(id: i64, base_sequence: i32) -> ProducerAppend {
     ProducerAppend {
         transactional: true,
@@ -32,6 +33,7 @@ fn transactional(id: i64, base_sequence: i32) -> ProducerAppend {
     }
 }
 
+// RENAME end transaction_marker
 fn end(id: i64, coordinator_epoch: i32, committed: bool) -> TransactionEnd {
     TransactionEnd {
         producer_id: ProducerId(id),

@@ -17,6 +17,7 @@ fn first_batch(epoch: i16, base_sequence: i32) -> FirstBatch {
     }
 }
 
+// RENAME append producer_append
 fn append(epoch: i16, base_sequence: i32) -> ProducerAppend {
     ProducerAppend {
         producer_id: PRODUCER,
@@ -29,6 +30,7 @@ fn append(epoch: i16, base_sequence: i32) -> ProducerAppend {
     }
 }
 
+// RENAME known_producer state_with_one_producer
 fn known_producer() -> Producers {
     let mut producers = Producers::new();
     producers.replay(&append(0, 0), Offset(0));

@@ -12,7 +12,6 @@ use crate::names::FileKind;
 use crate::segment::Segment;
 use crate::state::{parse_marker, update_epochs, update_producers};
 
-/// A batch to append as the leader.
 #[derive(Clone, Copy, Debug)]
 pub struct LeaderBatch<'a> {
     /// The batch as received from the client.
@@ -34,18 +33,13 @@ impl<'a> LeaderBatch<'a> {
     }
 }
 
-/// The result of a successful append.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct AppendInfo {
-    /// Offset of the first record.
     pub first_offset: Offset,
-    /// Offset of the last record.
     pub last_offset: Offset,
-    /// Largest timestamp of the appended records.
     pub max_timestamp: Timestamp,
     /// The append time, if the topic uses `LogAppendTime`.
     pub log_append_time: Option<Timestamp>,
-    /// Bytes written.
     pub bytes: u64,
     /// Whether a new segment was rolled, so that the previous one needs a flush.
     pub rolled: bool,
@@ -55,6 +49,7 @@ pub struct AppendInfo {
 struct PreparedBatch<'a> {
     header: BatchHeader,
     /// The encoded header, if it replaces the received one.
+    // RENAME patched patched_header
     patched: Option<[u8; HEADER_LEN]>,
     batch: &'a Batch,
 }
@@ -279,6 +274,7 @@ impl PartitionLog {
         count
     }
 
+    // RENAME write write_batches
     fn write(&mut self, batches: &[PreparedBatch<'_>]) -> Result<(), LogError> {
         let index = self.segments.len().saturating_sub(1);
         let Some(segment) = self.segments.get(index) else {

@@ -9,7 +9,6 @@ use types::Offset;
 
 use crate::log::PartitionLog;
 
-/// Why segments were deleted.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum DeletionCause {
     /// The segments' newest record was older than `retention.ms`.
@@ -44,7 +43,6 @@ impl fmt::Display for DeletionCause {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Deletion {
     pub cause: DeletionCause,
-    /// Number of deleted segments.
     pub segments: usize,
     /// Total size of the deleted segments.
     pub bytes: u64,

@@ -60,6 +60,7 @@ pub struct LogDirectory {
     directory_id: DirectoryId,
     restart: Restart,
     pending_registration: Option<String>,
+    // RENAME listed listed_directories
     listed: Vec<ListedDirectory>,
     expected_ends: ExpectedEnds,
     warnings: Vec<String>,
@@ -80,6 +81,7 @@ impl fmt::Debug for LogDirectory {
     }
 }
 
+// RENAME LOCK LOCK_FILE
 const LOCK: &str = ".lock";
 
 impl LogDirectory {
@@ -186,7 +188,6 @@ impl LogDirectory {
         self.environment.set_cluster_id(cluster_id)
     }
 
-    /// Returns how the previous run ended.
     #[must_use]
     pub fn restart(&self) -> Restart {
         self.restart
@@ -201,8 +202,8 @@ impl LogDirectory {
 
     /// Stores the current broker epoch, which the broker reports after a warm restart.
     ///
-    /// Call this again after opening the logs: until all of them are recovered from an unclean
-    /// shutdown, the next restart counts as unclean too.
+    /// Call this again after opening the logs. After an unclean shutdown, the running marker allows
+    /// a warm restart only if it was written after all logs were recovered.
     pub fn set_broker_epoch(&self, broker_epoch: BrokerEpoch) -> Result<(), LogError> {
         let is_unclean = self.restart == Restart::Unclean && !self.all_recovered();
         let boot = self.boot_id.as_deref().filter(|_| !is_unclean);
@@ -229,6 +230,7 @@ impl LogDirectory {
     }
 
     /// Returns whether every log that existed at startup has been opened.
+    // RENAME all_recovered are_all_logs_recovered
     fn all_recovered(&self) -> bool {
         let recovered = |listed: &ListedDirectory| self.environment.is_opened(&listed.partition);
         let mut listed = self.listed.iter();
@@ -238,6 +240,7 @@ impl LogDirectory {
     /// Returns the partition directories found at startup, sorted by partition. Those marked for
     /// deletion are already scheduled for removal.
     #[must_use]
+    // RENAME listed listed_directories
     pub fn listed(&self) -> &[ListedDirectory] {
         &self.listed
     }
@@ -301,7 +304,6 @@ impl LogDirectory {
         self.environment.set_reserve(bytes);
     }
 
-    /// Returns whether the partition has a directory here.
     #[must_use]
     pub fn has_log(&self, partition: &TopicPartition) -> bool {
         self.disk().exists(&self.path().join(partition.to_string()))
@@ -503,7 +505,6 @@ pub(crate) fn read_if_present(disk: &dyn Disk, path: &Path) -> Result<Option<Vec
     }
 }
 
-/// Marks a partition's directory as stray.
 pub(crate) fn mark_stray(
     environment: &DirectoryState,
     partition: &TopicPartition,

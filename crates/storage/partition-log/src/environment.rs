@@ -27,21 +27,25 @@ use crate::file_cache::FileCache;
 /// locks in this struct.
 #[derive(Debug)]
 pub(crate) struct DirectoryState {
+    // RENAME files file_cache
     pub(crate) files: Arc<FileCache>,
     pub(crate) path: PathBuf,
     identity: Mutex<Identity>,
     pub(crate) checkpoints: Checkpoints,
+    // RENAME removals pending_removals
     removals: Mutex<BTreeSet<(Instant, PathBuf)>>,
     clock: Mutex<WallClock>,
     pub(crate) strays: Strays,
     /// Topic IDs of recently created logs.
     pub(crate) new_logs: NewLogs,
-    /// The `cleaner-offset-checkpoint` file.
     pub(crate) cleaner_offsets: CheckpointFile,
     /// Serializes writes to the list of lost records.
+    // RENAME loss_writer loss_file_lock
     pub(crate) loss_writer: Mutex<()>,
+    // RENAME space free_space
     space: FreeSpace,
     /// Total bytes that all logs have preallocated beyond their ends.
+    // RENAME reserved preallocated_bytes
     pub(crate) reserved: Arc<AtomicU64>,
     /// The metadata partition. Its log is exempt from the free-space reserve, and may still be open
     /// at a clean shutdown because the controller closes it later.
@@ -163,7 +167,6 @@ impl DirectoryState {
         is_full
     }
 
-    /// Registers the metadata log.
     pub(crate) fn set_metadata_partition(&self, partition: &TopicPartition) {
         *lock(&self.metadata_partition) = Some(partition.clone());
     }
@@ -204,6 +207,7 @@ impl DirectoryState {
 #[derive(Debug, Default)]
 struct FreeSpace {
     /// Size of the reserve in bytes, or zero if it is disabled.
+    // RENAME reserve reserve_bytes
     reserve: AtomicU64,
     appended_since_check: AtomicU64,
     is_low: AtomicBool,
@@ -226,7 +230,7 @@ impl FreeSpace {
 /// used, because a jump backwards may be the correction of a wrong clock.
 #[derive(Debug, Default)]
 struct WallClock {
-    /// The last trusted reading.
+    // RENAME base trusted_reading
     base: Option<Now>,
     /// The first reading after a jump that is not accepted yet.
     pending_jump: Option<Now>,
@@ -274,6 +278,7 @@ fn is_near(a: Timestamp, b: Timestamp) -> bool {
 mod tests {
     use super::*;
 
+    // RENAME at clock_reading
     fn at(seconds: u64, wall: i64) -> Now {
         let instant = Instant(0) + Duration::from_secs(seconds);
         Now {

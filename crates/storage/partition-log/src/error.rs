@@ -51,7 +51,6 @@ pub enum LogError {
     NotContiguous {
         /// The lowest acceptable base offset.
         expected: Offset,
-        /// The batch's base offset.
         found: Offset,
     },
     /// The batches to append or to repair the log with are invalid.

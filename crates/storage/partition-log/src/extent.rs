@@ -9,6 +9,7 @@ use crate::log::PartitionLog;
 
 /// Statistics of the batches that overlap an offset range.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+// RENAME Extent RangeStats
 pub struct Extent {
     /// Total size of the batches.
     pub bytes: u64,
@@ -23,6 +24,7 @@ pub struct Extent {
 impl PartitionLog {
     /// Reads the batch headers in `range` from disk and summarizes them. Fails on corruption that
     /// was not known before.
+    // RENAME extent range_stats
     pub fn extent(&mut self, range: Range<Offset>) -> Result<Extent, LogError> {
         let mut extent = Extent {
             bytes: 0,

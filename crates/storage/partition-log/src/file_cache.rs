@@ -16,6 +16,7 @@ use evicting_disk::EvictingDisk;
 /// Identifies a file while its log is open, even if the log's directory is renamed.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub(crate) struct FileKey {
+    // RENAME log log_id
     pub(crate) log: u64,
     pub(crate) base: Offset,
     pub(crate) kind: FileKind,
@@ -30,6 +31,7 @@ pub(crate) struct FileKey {
 pub struct FileCache {
     disk: Arc<dyn Disk>,
     capacity: usize,
+    // RENAME cached entries
     cached: Arc<SharedEntries>,
 }
 
@@ -43,6 +45,7 @@ impl SharedEntries {
     }
 
     /// Evicts the older half of the files. Returns `false` if the cache is empty.
+    // RENAME close_half evict_older_half
     fn close_half(&self) -> bool {
         let mut entries = self.lock();
         let evict_count = entries.files.len().div_ceil(2);
@@ -63,9 +66,11 @@ impl SharedEntries {
 struct CacheEntries {
     files: HashMap<FileKey, Slot>,
     /// Eviction queue. Contains every key of `files`, and possibly stale keys.
+    // RENAME order eviction_queue
     order: VecDeque<FileKey>,
     /// Files that were in use when they were evicted. Some may be closed by now.
     evicted: Vec<Weak<dyn File>>,
+    // RENAME next_log next_log_id
     next_log: u64,
 }
 
@@ -87,6 +92,7 @@ impl CacheEntries {
 #[derive(Debug)]
 struct Slot {
     file: Arc<dyn File>,
+    // RENAME used recently_used
     used: bool,
 }
 
@@ -112,7 +118,6 @@ impl FileCache {
         &self.disk
     }
 
-    /// Returns the number of cached files.
     #[must_use]
     pub fn open_count(&self) -> usize {
         self.lock().files.len()

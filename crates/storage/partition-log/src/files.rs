@@ -17,6 +17,7 @@ use crate::names::{FileKind, file_name};
 pub(crate) struct LogFiles {
     pub(crate) environment: Arc<DirectoryState>,
     pub(crate) partition: TopicPartition,
+    // RENAME log log_id
     log: u64,
 }
 
@@ -57,7 +58,6 @@ impl LogFiles {
         self.open_as(base, kind, OpenMode::ReadWrite)
     }
 
-    /// Opens a segment file, creating it if necessary.
     pub(crate) fn create(&self, base: Offset, kind: FileKind) -> Result<Arc<dyn File>, LogError> {
         self.open_as(base, kind, OpenMode::Create)
     }
@@ -114,7 +114,6 @@ impl LogFiles {
         self.environment.is_closed_for(&self.partition)
     }
 
-    /// Lists the file names in the partition directory.
     pub(crate) fn list_file_names(&self) -> Result<Vec<String>, LogError> {
         let directory = self.directory();
         let entries = self.disk().list(&directory);

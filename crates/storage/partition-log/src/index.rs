@@ -7,7 +7,6 @@ use environment::File;
 
 use crate::error::{IoContext, LogError};
 
-/// A fixed-size index entry.
 pub(crate) trait Entry: Copy + std::fmt::Debug {
     /// Encoded size in bytes.
     const SIZE: u64;
@@ -20,6 +19,7 @@ pub(crate) trait Entry: Copy + std::fmt::Debug {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct OffsetEntry {
     /// Last offset of the batch, relative to the segment's base offset.
+    // RENAME relative relative_offset
     pub(crate) relative: u32,
     /// Byte position at which the batch starts.
     pub(crate) position: u32,
@@ -30,6 +30,7 @@ pub(crate) struct OffsetEntry {
 pub(crate) struct TimeEntry {
     pub(crate) timestamp: i64,
     /// Last offset of the batch with that timestamp, relative to the segment's base offset.
+    // RENAME relative relative_offset
     pub(crate) relative: u32,
 }
 
@@ -82,6 +83,7 @@ impl Entry for TimeEntry {
 /// segment.
 #[derive(Clone, Debug)]
 pub(crate) struct Index<E> {
+    // RENAME on_disk entries_on_disk
     on_disk: u32,
     tail: Vec<E>,
     /// Cached copy of the last entry.
@@ -127,6 +129,7 @@ impl<E: Entry> Index<E> {
     }
 
     /// Returns the number of entries that are not written yet.
+    // RENAME unsaved unsaved_count
     pub(crate) fn unsaved(&self) -> usize {
         self.tail.len()
     }

@@ -25,7 +25,6 @@ use crate::reservation::Reservation;
 use crate::segment::Segment;
 use crate::text_files;
 
-/// The result of log recovery.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Recovery {
     /// Whether recovery scanned the log. False if the log was closed cleanly.
@@ -42,10 +41,10 @@ pub struct Recovery {
     pub corrupt_ranges: Vec<Range<Offset>>,
     /// Offsets that were lost because segment files at the start or end of the log have
     /// disappeared.
+    // RENAME missing missing_offsets
     pub missing: Option<Range<Offset>>,
 }
 
-/// The parameters of [`PartitionLog::read`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct ReadRequest {
     /// The fetch offset. Reading starts with the batch that contains it.
@@ -72,7 +71,6 @@ pub struct ReadOutcome {
     pub reached_end: bool,
 }
 
-/// The result of a timestamp lookup.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct TimestampAndOffset {
     pub timestamp: Timestamp,
@@ -81,12 +79,9 @@ pub struct TimestampAndOffset {
     pub leader_epoch: LeaderEpoch,
 }
 
-/// The result of a retention pass.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct RetentionOutcome {
-    /// Number of deleted segments.
     pub dropped_segments: usize,
-    /// Total size of the deleted segments.
     pub dropped_bytes: u64,
 }
 
@@ -95,7 +90,6 @@ pub struct RetentionOutcome {
 pub enum FlushScope {
     /// All segments except the active one.
     Sealed,
-    /// All segments.
     All,
 }
 
@@ -111,8 +105,8 @@ pub struct Flush {
 /// The log of one partition, opened with [`crate::LogDirectory::open_log`].
 ///
 /// No files exist until the first append, and state is loaded lazily, so an idle log takes only a
-/// few hundred bytes of memory. All methods run under the partition lock. None waits for a flush
-/// unless its documentation says so.
+/// few hundred bytes of memory. All methods run under the partition lock. No method waits for a
+/// flush unless its documentation says so.
 #[derive(Debug)]
 pub struct PartitionLog {
     pub(crate) files: LogFiles,
@@ -144,7 +138,9 @@ pub struct PartitionLog {
     pub(crate) segments_pending_removal: VecDeque<(Instant, Offset)>,
     /// Deletions that `take_deletions` has not returned yet.
     pub(crate) deletions: Vec<Deletion>,
+    // RENAME positions position_cache
     pub(crate) positions: PositionCache,
+    // RENAME flush flush_state
     pub(crate) flush: FlushState,
     /// Counts truncations and rebuilt transaction indexes, which invalidate earlier reads.
     pub(crate) truncation_count: u64,
@@ -155,7 +151,8 @@ pub struct PartitionLog {
     pub(crate) unflushed_swap: bool,
     /// Offset below which compaction has removed records since the log was opened.
     pub(crate) cleaned_end: Offset,
-    /// The cleaning that is in progress, if any.
+    /// The claim of the compaction that is in progress, if any.
+    // RENAME cleaning cleaner_claim
     pub(crate) cleaning: ClaimSlot,
     /// The earliest expiry time of a tombstone or transaction marker in the cleaned segments. Zero
     /// until the cleaner has read those segments.
@@ -173,6 +170,7 @@ pub struct PartitionLog {
 
 /// State for appending to the active segment.
 #[derive(Debug, Default)]
+// RENAME Writer AppendState
 pub(crate) struct Writer {
     /// Disk space preallocated beyond the end of the segment.
     pub(crate) reservation: Option<Reservation>,
@@ -269,7 +267,6 @@ impl PartitionLog {
             .map_or(self.log_end, |segment| segment.base)
     }
 
-    /// Returns whether the partition directory exists.
     #[must_use]
     pub fn exists(&self) -> bool {
         self.exists

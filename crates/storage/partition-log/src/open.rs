@@ -26,7 +26,7 @@ use crate::state::parse_snapshot_offsets;
 /// Sizes of a segment's files, by kind.
 type FileSizes = BTreeMap<FileKind, u64>;
 
-/// The content of a partition directory.
+// RENAME Listing DirectoryListing
 struct Listing {
     entries: Vec<Entry>,
     /// Base offsets of the segments that may have been lost.
@@ -300,11 +300,12 @@ impl PartitionLog {
     }
 
     /// Reads the end offset of the active segment.
+    // RENAME find_end find_log_end
     fn find_end(&mut self) -> Result<Offset, LogError> {
         self.find_end_of(self.segments.len().saturating_sub(1))
     }
 
-    /// Reads the end offset of the segment at `index`.
+    // RENAME find_end_of find_segment_end
     pub(crate) fn find_end_of(&mut self, index: usize) -> Result<Offset, LogError> {
         self.find_end_before(index, u64::MAX, Offset::MAX)
     }

@@ -24,7 +24,6 @@ fn log_name(base: Offset, suffix: &str) -> String {
 }
 
 impl PartitionLog {
-    /// Finds the previous segments among the files of the log.
     pub(crate) fn load_previous_segments(&mut self, entries: &[Entry]) {
         let names = entries
             .iter()

@@ -32,6 +32,7 @@ struct CachedPosition {
 }
 
 impl PositionCache {
+    // RENAME COUNT_MAX CAPACITY
     const COUNT_MAX: usize = 16;
 
     pub(crate) fn insert(&mut self, offset: Offset, segment: Offset, position: u64) {
@@ -61,7 +62,6 @@ impl PositionCache {
     }
 }
 
-/// The location of a batch.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct BatchLocation {
     pub(crate) segment: usize,
@@ -309,7 +309,7 @@ impl PartitionLog {
         let mut position = start;
         let mut expected = cursor.expected;
         if indexed > start {
-            // The offset at the indexed position is unknown, so restart the order check.
+            // The offset at the indexed position is unknown, so reset the expected offset.
             (position, expected) = (indexed, base);
         }
         loop {
@@ -449,6 +449,7 @@ impl PartitionLog {
     }
 
     /// Finds the first batch in a segment whose last offset is at least `offset`.
+    // RENAME locate_in locate_in_segment
     pub(crate) fn locate_in(
         &mut self,
         index: usize,
@@ -535,11 +536,10 @@ impl PartitionLog {
     }
 }
 
-/// The current position of a read.
 struct Cursor {
     segment: usize,
     position: u64,
-    /// The next offset to read.
+    // RENAME expected next_offset
     expected: Offset,
 }
 
@@ -551,6 +551,7 @@ struct Span {
 }
 
 impl Span {
+    // RENAME none empty_at
     fn none(start: u64) -> Self {
         Self {
             start,

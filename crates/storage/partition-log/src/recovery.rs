@@ -47,7 +47,6 @@ fn resume_scan_at(
     Ok(next_batch)
 }
 
-/// How the scan of a segment ended.
 enum ScanEnd {
     /// The segment was scanned to its end.
     Complete,
@@ -70,7 +69,6 @@ enum RecoveryAction {
     /// Extend the given earlier corrupt range to the end of the segment file and to the current log
     /// end offset.
     ExtendToSegmentEnd(CorruptRange),
-    /// Truncate the log here.
     Truncate,
 }
 
@@ -472,9 +470,9 @@ impl PartitionLog {
             Some(next) if warm || next.base <= self.recovery_point => Some(next.base.max(expected)),
             _ => was_flushed.then_some(self.recovery_point),
         };
-        // An earlier offset gap may come from a misdirected write, which replaced the missing
-        // batches with other valid ones. Assume so if the offsets scanned since the gap appear
-        // again ahead, or if bytes remain after the last expected offset.
+        // A misdirected write may have caused the earlier offset gap by overwriting batches with
+        // other valid ones. Assume that it did if the offsets scanned since the gap appear again
+        // later in the file, or if bytes remain after the last expected offset.
         if let (Some(gap), Some(first_corrupt)) = (gap, first_corrupt)
             && let Some(end) = end.or(was_written.then_some(expected))
             && (next_valid.is_none() && end == expected

@@ -9,8 +9,10 @@ use crate::log::PartitionLog;
 /// Deleted segments whose files are due for removal. Removing many files is slow, so it runs
 /// outside the partition lock.
 #[derive(Debug)]
+// RENAME Removal SegmentRemoval
 pub struct Removal {
     files: LogFiles,
+    // RENAME bases base_offsets
     bases: Vec<Offset>,
     next_due: Option<Instant>,
 }

@@ -29,13 +29,11 @@ pub struct Repair {
 }
 
 impl Repair {
-    /// Returns the file that the caller must flush.
     #[must_use]
     pub fn file(&self) -> Arc<dyn File> {
         Arc::clone(&self.file)
     }
 
-    /// Returns the repaired offsets.
     #[must_use]
     pub fn offsets(&self) -> Range<Offset> {
         self.offsets.clone()
@@ -231,9 +229,10 @@ impl PartitionLog {
     /// Returns the position and offset to which a corrupt range can be extended backward: the last
     /// offset gap since the previous corrupt range, or else the start of the preceding batch.
     ///
-    /// The preceding batch may be corrupt despite a valid CRC. The CRC does not cover the start of
-    /// the header, so the covered bytes may come from another batch. A range that starts with a
-    /// valid batch has already been extended this way, and is not extended again.
+    /// The preceding batch may be corrupt despite a valid CRC: a misdirected write can keep its
+    /// base offset, which the CRC does not cover, and replace the rest with another batch. A range
+    /// that starts with a valid batch has already been extended this way, and is not extended
+    /// again.
     fn widen_backward(&self, corrupt: &CorruptRange) -> Result<Option<(u64, Offset)>, LogError> {
         let base = corrupt.segment;
         let file = self.files.open(base, FileKind::Log)?;

@@ -25,6 +25,7 @@ pub(crate) struct Reservation {
     end: u64,
     bytes: u64,
     /// Total bytes reserved by all logs of the directory.
+    // RENAME total directory_total_bytes
     total: Arc<AtomicU64>,
     /// Whether nothing was appended since the last idle check.
     is_idle: bool,
@@ -51,6 +52,7 @@ impl Drop for Reservation {
 impl PartitionLog {
     /// Preallocates space for a segment that is about to grow to `end` bytes. Errors are ignored,
     /// because the write itself reports a full disk.
+    // RENAME reserve preallocate
     pub(crate) fn reserve(&mut self, file: &dyn environment::File, end: u64) {
         let Some(writer) = &mut self.writer else {
             return;

@@ -46,6 +46,7 @@ impl PartitionLog {
         Ok(outcome)
     }
 
+    // RENAME drop_expired drop_expired_segments
     fn drop_expired(
         &mut self,
         high_watermark: Offset,
@@ -74,6 +75,7 @@ impl PartitionLog {
         Ok(())
     }
 
+    // RENAME drop_oversized enforce_retention_bytes
     fn drop_oversized(
         &mut self,
         high_watermark: Offset,

@@ -185,6 +185,7 @@ impl BatchScan {
         Ok(true)
     }
 
+    // RENAME fill fill_buffer
     fn fill(&mut self, needed: u64) -> Result<(), LogError> {
         let remaining = self.end.saturating_sub(self.position);
         let len = usize::try_from(remaining.min(needed.max(CHUNK_BYTES))).unwrap_or(0);

@@ -27,31 +27,31 @@ use markers::Markers;
 pub struct ScrubPosition {
     segment: Offset,
     position: u64,
+    // RENAME expected next_offset
     expected: Offset,
     /// The recovery point when the pass began. Later records are left for the next pass.
     up_to: Offset,
     /// The log's count of segment replacements. If compaction has changed the count, `position` is
     /// invalid.
+    // RENAME replacements replacement_count
     replacements: u64,
 }
 
-/// The result of scrubbing one slice.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ScrubOutcome {
     /// The position of the next slice, or `None` if the pass is complete.
     pub next: Option<ScrubPosition>,
-    /// Number of bytes verified.
     pub bytes: u64,
-    /// Newly detected corrupt offsets.
     pub new_corrupt_offsets: Option<Range<Offset>>,
 }
 
 /// A disk job that verifies one slice of a log.
 #[derive(Debug)]
+// RENAME Scrub ScrubJob
 pub struct Scrub {
     file: Arc<dyn File>,
     from: ScrubPosition,
-    /// Size of the segment in bytes.
+    // RENAME end segment_bytes
     end: u64,
     end_offset: Offset,
     bytes_max: u64,
@@ -65,6 +65,7 @@ pub struct Scrub {
 
 #[derive(Clone, Copy, Debug)]
 struct SliceResult {
+    // RENAME at stopped_at
     at: ScrubPosition,
     bytes: u64,
     is_corrupt: bool,
@@ -79,6 +80,7 @@ impl Scrub {
         self.markers.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
+    // RENAME check verify_slice
     fn check(&self) -> Result<SliceResult, LogError> {
         // A file that is too short counts as corruption, not as a disk failure.
         let file_len = self.file.len().context(|| "reading a segment".into())?;

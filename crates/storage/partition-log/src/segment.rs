@@ -34,6 +34,7 @@ pub(crate) struct Segment {
     /// Size of the `.log` file in bytes.
     pub(crate) size: u64,
     /// Creation time, or the startup time for a segment that was loaded from disk.
+    // RENAME created created_at
     pub(crate) created: Timestamp,
     /// Time of the last append, or the startup time for a segment that was loaded from disk.
     pub(crate) last_append_time: Timestamp,
@@ -41,13 +42,16 @@ pub(crate) struct Segment {
     pub(crate) first_timestamp: Option<Timestamp>,
     /// Largest timestamp in the segment. `None` until it is read.
     pub(crate) max_timestamp: Option<MaxTimestamp>,
+    // RENAME offsets offset_index
     pub(crate) offsets: Index<OffsetEntry>,
+    // RENAME times time_index
     pub(crate) times: Index<TimeEntry>,
     /// Whether the indexes are missing or invalid, and must be rebuilt before use.
     pub(crate) needs_index_rebuild: bool,
-    /// Whether the segment has a transaction index.
+    // RENAME has_aborted has_transaction_index
     pub(crate) has_aborted: bool,
     /// Whether the transaction index has unflushed entries.
+    // RENAME has_unflushed_aborted has_unflushed_aborts
     pub(crate) has_unflushed_aborted: bool,
     /// Bytes appended since the last index entry.
     bytes_since_entry: u64,
@@ -101,6 +105,7 @@ impl Segment {
     }
 
     /// Returns `offset` relative to the base offset, as stored in the indexes.
+    // RENAME relative relative_offset
     pub(crate) fn relative(&self, offset: Offset) -> u32 {
         u32::try_from(offset - self.base).unwrap_or(u32::MAX)
     }
@@ -140,7 +145,7 @@ impl Segment {
         let Some(largest) = self.max_timestamp else {
             return;
         };
-        // An index whose last entry was never loaded has seen no appends, so it is up to date.
+        // If the last entry was never loaded, nothing was appended, so the index is up to date.
         let indexed = match self.times.cached_last() {
             Some(entry) => entry.timestamp,
             None if self.times.len() == 0 => Timestamp::NONE.0,
@@ -156,6 +161,7 @@ impl Segment {
     }
 
     /// Removes the indexes before the segment is scanned again.
+    // RENAME reset reset_indexes
     pub(crate) fn reset(&mut self, files: &LogFiles) -> Result<(), LogError> {
         for kind in [
             FileKind::OffsetIndex,
@@ -203,7 +209,6 @@ impl Segment {
         self.offsets.unsaved() > UNSAVED_ENTRIES_MAX
     }
 
-    /// Writes the indexes to their files.
     pub(crate) fn save_indexes(&mut self, files: &LogFiles) -> Result<(), LogError> {
         let base = self.base;
         self.offsets
@@ -250,6 +255,7 @@ impl Segment {
     }
 
     /// Returns the last index entry whose batch starts at or before `position`.
+    // RENAME floor_of_position floor_entry_by_position
     pub(crate) fn floor_of_position(
         &self,
         files: &LogFiles,

@@ -272,6 +272,7 @@ impl PartitionLog {
 
     /// Returns the offsets of the producer snapshots in ascending order. Some of the files may no
     /// longer exist.
+    // RENAME snapshots snapshot_offsets
     pub(crate) fn snapshots(&self) -> Result<Vec<Offset>, LogError> {
         match &self.startup_snapshots {
             Some(offsets) => Ok(offsets.to_vec()),
@@ -289,7 +290,7 @@ impl PartitionLog {
             return Ok(None);
         };
         if let Some(windows) = read(FileKind::Window)? {
-            // Ignore a corrupt file. A retry of an older batch is then rejected, but never
+            // Ignore a corrupt `.window` file. A retry of an older batch is then rejected, not
             // duplicated.
             let _ = producers.restore_windows(&windows);
         }
@@ -431,7 +432,6 @@ pub(crate) fn parse_snapshot_offsets<'a>(names: impl Iterator<Item = &'a String>
     snapshots.map(|(base, _)| base).collect()
 }
 
-/// Reads one whole batch.
 pub(crate) fn read_batch(
     file: &dyn environment::File,
     position: u64,

@@ -5,6 +5,7 @@ use std::fmt::Write as _;
 use types::{Offset, PartitionIndex, TopicId, TopicName, TopicPartition};
 
 /// Encodes a checkpoint file: the version (0), the entry count and one line per entry.
+// RENAME write_lines encode_checkpoint_lines
 fn write_lines(lines: impl ExactSizeIterator<Item = String>) -> Vec<u8> {
     let mut text = format!("0\n{}\n", lines.len());
     for line in lines {
@@ -15,6 +16,7 @@ fn write_lines(lines: impl ExactSizeIterator<Item = String>) -> Vec<u8> {
 }
 
 /// Returns the entries of a checkpoint file, or `None` if it is malformed or truncated.
+// RENAME read_lines parse_checkpoint_lines
 fn read_lines(content: &[u8]) -> Option<Vec<&str>> {
     let mut lines = std::str::from_utf8(content).ok()?.lines();
     if lines.next()?.trim() != "0" {
@@ -72,7 +74,6 @@ pub(crate) fn find_property<'a>(content: &'a str, key: &str) -> Option<&'a str> 
         .map(|(_, value)| value.trim())
 }
 
-/// Encodes a properties file.
 pub(crate) fn write_properties(properties: &[(&str, &str)]) -> Vec<u8> {
     let mut text = String::new();
     for (key, value) in properties {

@@ -17,6 +17,7 @@ use crate::scan::HeaderScan;
 use crate::segment::MaxTimestamp;
 
 /// Maximum decompressed size of a batch during a lookup.
+// RENAME INFLATED_BYTES_MAX DECOMPRESSED_BYTES_MAX
 const INFLATED_BYTES_MAX: u64 = 256 << 20;
 
 impl PartitionLog {
@@ -156,6 +157,7 @@ impl PartitionLog {
         }
     }
 
+    // RENAME search_from scan_for_timestamp
     fn search_from(
         &mut self,
         from: Offset,

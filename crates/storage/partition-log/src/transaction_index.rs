@@ -20,6 +20,7 @@ use crate::state::{parse_marker, read_batch};
 
 /// Deliberately malformed content that marks an index as needing a rebuild. The index stays
 /// malformed when entries are appended.
+// RENAME PLACEHOLDER REBUILD_PLACEHOLDER
 const PLACEHOLDER: &[u8] = &[0xff];
 
 impl PartitionLog {
@@ -27,6 +28,7 @@ impl PartitionLog {
     ///
     /// Fails with [`LogError::Corrupt`] if the range overlaps a transaction whose marker may be in
     /// a corrupt range.
+    // RENAME aborted_in aborted_transactions_in
     pub fn aborted_in(
         &mut self,
         offsets: Range<Offset>,
@@ -90,6 +92,7 @@ impl PartitionLog {
     }
 
     /// Reads the index of a segment. Returns `None` if it is malformed or has disappeared.
+    // RENAME read_aborted read_transaction_index
     pub(crate) fn read_aborted(
         &self,
         index: usize,
@@ -104,6 +107,7 @@ impl PartitionLog {
     }
 
     /// Adds an aborted transaction to the index of the segment that holds its marker.
+    // RENAME write_aborted append_aborted_transaction
     pub(crate) fn write_aborted(&mut self, aborted: &AbortedTransaction) -> Result<(), LogError> {
         let Some(index) = self.segment_index_for(aborted.last_offset) else {
             return Ok(());
@@ -130,6 +134,7 @@ impl PartitionLog {
     }
 
     /// Removes the entries of markers at or above `end`. A malformed index is left for its rebuild.
+    // RENAME truncate_aborted truncate_transaction_index
     pub(crate) fn truncate_aborted(&mut self, index: usize, end: Offset) -> Result<(), LogError> {
         let entries = self.read_aborted(index)?.unwrap_or_default();
         let Some(segment) = self.segments.get_mut(index).filter(|_| !entries.is_empty()) else {
@@ -144,6 +149,7 @@ impl PartitionLog {
     }
 
     /// Replaces the index of a segment durably (blocking), unless it has these entries already.
+    // RENAME replace_aborted replace_transaction_index
     pub(crate) fn replace_aborted(
         &mut self,
         index: usize,
@@ -190,8 +196,8 @@ impl PartitionLog {
                 .path(&file_name(base, FileKind::TransactionIndex));
             let written = self.files.disk().write_atomically(&path, PLACEHOLDER);
             match written.context(|| format!("writing {}", path.display())) {
-                // A full disk must not prevent startup. Until the next restart, `has_aborted`
-                // triggers the rebuild.
+                // A full disk must not prevent startup. Until the next restart, the segment's
+                // in-memory flag triggers the rebuild.
                 Err(LogError::DiskFull { .. }) => {}
                 other => other?,
             }
@@ -226,7 +232,6 @@ impl PartitionLog {
         Ok(false)
     }
 
-    /// Rebuilds every malformed index of the log.
     pub(crate) fn rebuild_malformed_indexes(&mut self) -> Result<(), LogError> {
         let mut malformed = Vec::new();
         for index in self.first_live_segment()..self.segments.len() {

@@ -16,10 +16,12 @@ use crate::segment::MaxTimestamp;
 /// The point at which a log is truncated, and the resulting state.
 struct TruncationPlan {
     /// Index of the segment that becomes the active one. Its file is truncated to `position`.
+    // RENAME index segment_index
     index: usize,
     position: u64,
     end: Offset,
     /// Largest timestamp that remains in that segment.
+    // RENAME largest max_timestamp
     largest: MaxTimestamp,
     producers: Producers,
 }
@@ -220,8 +222,9 @@ impl PartitionLog {
         Ok(())
     }
 
-    /// Deletes all segments and restarts the log at `offset`. The new start offset holds even if a
-    /// crash restores some segments. The files are removed after `file.delete.delay.ms`.
+    /// Deletes all segments and restarts the log at `offset`. The new log start offset stays in
+    /// effect even if deleted segments reappear after a crash. The files are removed after
+    /// `file.delete.delay.ms`.
     pub fn truncate_fully_and_start_at(
         &mut self,
         offset: Offset,
@@ -302,6 +305,7 @@ impl PartitionLog {
     }
 
     /// Drops the segments that end at or below the log start offset.
+    // RENAME drop_below_start drop_segments_below_start
     pub(crate) fn drop_below_start(&mut self, now: Now) -> Result<(), LogError> {
         let start = self.log_start;
         while self.segments.get(1).is_some_and(|next| next.base <= start) {

@@ -27,7 +27,7 @@ mod tests {
         let flush = runtime.spawn(async {
             let (sender, receiver) = channel();
             tokio::spawn(async move { sender.send(()) });
-            // The timeout only ends a failing test.
+            // The timeout only keeps a failing test from hanging.
             run_blocking(|| receiver.recv_timeout(Duration::from_secs(60)))
         });
         assert_eq!(runtime.block_on(flush).expect("no panic"), Ok(()));

@@ -11,14 +11,15 @@ use types::{Instant, Principal};
 
 use super::listen::ListenerInfo;
 
-/// The rate limits of one listener.
+/// Limits how often one listener's failed connections are logged and audited.
 #[derive(Debug, Default)]
+// RENAME FailureLimits FailureLogLimiters
 pub(super) struct FailureLimits {
     log: FailureLimiter,
     audit: FailureLimiter,
 }
 
-/// A client that has not authenticated yet.
+// RENAME NewClient UnauthenticatedClient
 pub(super) struct NewClient<'a> {
     pub(super) listener: &'a ListenerInfo,
     pub(super) host: &'a Arc<str>,

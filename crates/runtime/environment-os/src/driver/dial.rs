@@ -24,8 +24,8 @@ const MEMORY_STREAM_BYTES: usize = 64 << 10;
 /// Minimum time between two warnings about the same endpoint and connection phase.
 const WARNING_INTERVAL: Duration = Duration::from_secs(60);
 
-/// The phase of connection setup that failed.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+// RENAME Phase SetupPhase
 enum Phase {
     Connect,
     Tls,

@@ -29,7 +29,6 @@ pub(super) enum DiskWork {
 }
 
 impl DiskWork {
-    /// Returns the device number of the disk.
     fn device(&self) -> u64 {
         let device_of = |file: &Arc<dyn File>| file.as_any().downcast_ref().map(OsFile::device);
         match self {

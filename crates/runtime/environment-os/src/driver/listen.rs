@@ -27,7 +27,6 @@ const ACCEPT_BACKOFF: Duration = Duration::from_millis(100);
 /// Minimum time between two warnings that a listener cannot accept connections.
 const WARNING_INTERVAL: Duration = Duration::from_secs(60);
 
-/// The configuration of a listener.
 #[derive(Clone, Debug)]
 pub struct ListenerSpec {
     /// Name of the listener, such as `PLAINTEXT`.
@@ -43,6 +42,7 @@ pub struct ListenerSpec {
     /// Whether clients must authenticate with SASL.
     pub has_sasl: bool,
     /// Rules that map certificate subjects to principal names.
+    // RENAME names name_rules
     pub names: Arc<NameRules>,
 }
 
@@ -54,6 +54,7 @@ pub struct BoundListener {
     listener: Option<TcpListener>,
     address: SocketAddr,
     aliases: Vec<Endpoint>,
+    // RENAME failures failure_limiters
     failures: Arc<FailureLimits>,
 }
 
@@ -135,7 +136,9 @@ pub(super) struct ListenerInfo {
     pub(super) privileged: bool,
     pub(super) tls: Option<ReloadableTls<ServerConfig>>,
     pub(super) has_sasl: bool,
+    // RENAME names name_rules
     pub(super) names: Arc<NameRules>,
+    // RENAME failures failure_limiters
     pub(super) failures: Arc<FailureLimits>,
 }
 
@@ -168,6 +171,7 @@ pub(super) fn start(shared: &Arc<Shared>, listener: NodeListener) -> io::Result<
     Ok(())
 }
 
+// RENAME accept accept_loop
 async fn accept(
     shared: &Arc<Shared>,
     listener: &tokio::net::TcpListener,
@@ -285,6 +289,7 @@ fn warn_cannot_accept(
 
 /// Sets the backlog and the socket buffer sizes, which accepted connections inherit. The receive
 /// buffer must be set on the listener to take effect in the TCP handshake.
+// RENAME configure configure_socket
 fn configure(listener: &TcpListener, settings: &DriverSettings) -> io::Result<()> {
     if let Some(bytes) = settings.send_buffer_bytes {
         sockopt::set_socket_send_buffer_size(listener, bytes as usize)?;

@@ -114,14 +114,16 @@ pub struct HostedNodeSpec {
     /// block for long.
     pub uses_control_thread: bool,
     pub tls: NodeTls,
-    /// Called for each outgoing connection.
+    /// Supplies the SASL credentials for each new outgoing connection.
     pub credentials: CredentialsProvider,
 }
 
 /// The running nodes of one process.
 pub struct Driver {
     shared: Arc<Shared>,
+    // RENAME data data_runtime
     data: Runtime,
+    // RENAME control control_thread
     control: ControlThread,
 }
 

@@ -19,7 +19,7 @@ use super::shared::{Shared, lock};
 use super::stream::Stream;
 use crate::buffers;
 
-/// Maximum timer duration. The timer is set repeatedly to reach a later deadline.
+/// Maximum duration of one sleep. A later deadline is reached by sleeping repeatedly.
 const SLEEP_MAX: Duration = Duration::from_secs(3600);
 
 /// Passes calls to the task of their connection.
@@ -38,6 +38,7 @@ struct MailboxState {
 }
 
 /// Passes a call to the task of its connection, spawning the task if necessary.
+// RENAME call submit_call
 pub(super) fn call(shared: &Arc<Shared>, node: usize, call: Call) {
     let key = PeerKey::of(&call);
     let mut peers = lock(&shared.node(node).peers);
@@ -105,10 +106,12 @@ struct PeerTask {
     shared: Arc<Shared>,
     node: usize,
     key: PeerKey,
+    // RENAME machine peer
     machine: Peer,
     mailbox: Arc<PeerMailbox>,
     sleep: Pin<Box<Sleep>>,
     stream: Option<(Stream, AddressChange)>,
+    // RENAME dialling pending_dial
     dialling: Option<DialFuture>,
     /// Number of dials since the peer last sent anything.
     failed_dials: usize,

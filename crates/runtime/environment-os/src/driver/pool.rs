@@ -15,7 +15,9 @@ type Job = Box<dyn FnOnce() + Send>;
 #[derive(Default)]
 struct Queue {
     jobs: VecDeque<Job>,
+    // RENAME threads thread_count
     threads: usize,
+    // RENAME idle idle_threads
     idle: usize,
     stopped: bool,
 }
@@ -28,6 +30,7 @@ struct Pool {
 }
 
 /// One pool per disk, for one kind of work.
+// RENAME Pools DiskPools
 pub(super) struct Pools {
     name: &'static str,
     parallelism: usize,
@@ -77,12 +80,14 @@ impl Pools {
 }
 
 impl Pool {
+    // RENAME work run_worker
     fn work(&self) {
         while let Some(job) = self.next() {
             job();
         }
     }
 
+    // RENAME next next_job
     fn next(&self) -> Option<Job> {
         let mut queue = lock(&self.queue);
         loop {
@@ -124,7 +129,7 @@ mod tests {
             let (started, released) = (started.clone(), Arc::clone(&released));
             pools.run(7, move || {
                 started.send(()).expect("awaited");
-                // This fails when the test ends and drops the sender.
+                // The wait ends with an error when the test finishes and drops the sender.
                 lock(&released).recv().ok();
             });
         }

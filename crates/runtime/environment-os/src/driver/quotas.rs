@@ -22,6 +22,7 @@ const LOG_INTERVAL: Duration = Duration::from_secs(60);
 
 /// A node's connection limits, across all listeners.
 #[derive(Clone, PartialEq, Eq, Debug)]
+// RENAME Quota ConnectionLimits
 pub(super) struct Quota {
     /// `max.connections`.
     pub(super) total: usize,
@@ -44,6 +45,7 @@ impl Default for Quota {
 
 /// Counts a node's open connections against its limits.
 #[derive(Debug, Default)]
+// RENAME Quotas ConnectionQuotas
 pub(super) struct Quotas {
     /// The dedicated inter-broker listener, if there is one.
     protected_listener: Option<Arc<str>>,
@@ -57,14 +59,18 @@ pub(super) struct Quotas {
 
 #[derive(Debug, Default)]
 struct Counts {
+    // RENAME quota limits
     quota: Quota,
     overrides: HashMap<IpAddr, usize>,
+    // RENAME open open_count
     open: usize,
+    // RENAME queued queued_count
     queued: usize,
     /// Open connections per address. The inter-broker listener is counted separately, so that
     /// clients on a broker's host cannot lock that broker out.
     by_address: HashMap<(IpAddr, bool), usize>,
     /// The connections that may be closed when the total limit is exceeded.
+    // RENAME clients evictable
     clients: HashMap<ConnectionId, Arc<Mailbox>>,
     waiting_log: LogRateLimiter,
     rejection_log: LogRateLimiter,
@@ -73,6 +79,7 @@ struct Counts {
 /// Allows one log line per [`LOG_INTERVAL`] and counts the suppressed ones.
 #[derive(Debug, Default)]
 struct LogRateLimiter {
+    // RENAME next next_log_at
     next: Option<Instant>,
     suppressed: u64,
 }
@@ -131,7 +138,6 @@ impl Drop for Slot {
 }
 
 impl Quotas {
-    /// `protected_listener` is the dedicated inter-broker listener, if there is one.
     pub(super) fn new(
         quota: Quota,
         protected_listener: Option<Arc<str>>,
@@ -176,6 +182,7 @@ impl Quotas {
         }
     }
 
+    // RENAME set set_limits
     fn set(&self, quota: Quota) {
         let addresses = quota.per_ip_overrides.iter();
         let addresses = addresses.filter_map(|(host, limit)| Some((host.parse().ok()?, *limit)));
@@ -281,6 +288,7 @@ impl Quotas {
 
 impl Counts {
     /// Closes the least recently used client connections until the total limit is met.
+    // RENAME close_excess evict_excess_clients
     fn close_excess(&self) {
         let excess = self.open.saturating_sub(self.quota.total);
         if excess == 0 {
@@ -313,7 +321,6 @@ enum SlotResult {
 mod tests {
     use super::*;
 
-    /// Returns the name of the inter-broker listener or the client listener.
     fn listener(is_protected: bool) -> Arc<str> {
         if is_protected {
             "INTERNAL"

@@ -11,7 +11,6 @@ use types::Instant;
 
 use super::shared::lock;
 
-/// The connection rate limiter of one node.
 #[derive(Debug, Default)]
 pub(super) struct ConnectionRateLimiter {
     /// Avoids taking the lock when no limit is set.

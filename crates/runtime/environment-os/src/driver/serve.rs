@@ -22,7 +22,7 @@ use super::warm::CacheWarmer;
 use crate::buffers;
 use crate::reloadable_tls::FailedHandshake;
 
-/// Maximum timer duration. The timer is set repeatedly to reach a later deadline.
+/// Maximum duration of one sleep. A later deadline is reached by sleeping repeatedly.
 const SLEEP_MAX: Duration = Duration::from_secs(24 * 3600);
 
 /// Spawns the task for a connection. A TCP connection first waits for a slot under the node's
@@ -181,6 +181,7 @@ async fn accept_tls(shared: &Shared, client: &NewClient<'_>, stream: Stream) -> 
 struct ConnectionTask {
     shared: Arc<Shared>,
     node: usize,
+    // RENAME machine connection
     machine: Connection,
     stream: Stream,
     mailbox: Arc<Mailbox>,

@@ -33,7 +33,6 @@ use super::timer::Timer;
 use super::{CredentialsProvider, DriverSettings, HostedNodeSpec, NodeTls};
 use crate::{OsClock, OsEntropy, ReloadableTls};
 
-/// The reason why the process is exiting.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum ExitReason {
     /// A node reported a fatal error.
@@ -60,6 +59,7 @@ pub(super) struct HostedNode {
     pub(super) rates: ConnectionRateLimiter,
     pub(super) peers: Mutex<HashMap<PeerKey, Arc<PeerMailbox>>>,
     pub(super) zookeeper: Mutex<super::zookeeper::ZookeeperHandle>,
+    // RENAME control uses_control_thread
     control: bool,
     tls: NodeTls,
     credentials: CredentialsProvider,
@@ -131,6 +131,7 @@ impl Mailbox {
 
     /// Moves the delivered replies into `replies`. If there are none, registers `waker` for the
     /// next one. Returns whether the connection must be closed once its responses are sent.
+    // RENAME take take_replies
     pub(super) fn take(&self, replies: &mut Vec<(u64, Reply)>, waker: &Waker) -> bool {
         let mut state = lock(&self.state);
         replies.append(&mut state.replies);
@@ -139,13 +140,16 @@ impl Mailbox {
     }
 }
 
+// RENAME SHARDS SHARD_COUNT
 const SHARDS: usize = 16;
 
 /// The mailboxes of all accepted connections.
 #[derive(Default)]
+// RENAME Connections ConnectionTable
 pub(super) struct Connections {
     shards: [Mutex<HashMap<ConnectionId, Arc<Mailbox>>>; SHARDS],
     len: AtomicUsize,
+    // RENAME next next_id
     next: AtomicU64,
     changed: ChangeNotifier,
 }
@@ -242,32 +246,41 @@ fn initial_quotas(settings: &DriverSettings, listeners: &[BoundListener]) -> Arc
     Quotas::new(quota, for_brokers.map(|info| info.name), queue_max)
 }
 
-/// The state shared by all driver threads.
 pub(super) struct Shared {
     clock: OsClock,
     settings: DriverSettings,
     connection_limits: Arc<server::Limits>,
     peer_limits: Arc<peers::Limits>,
+    // RENAME versions version_cache
     versions: peers::VersionCache,
     budget: Arc<Budget>,
     nodes: Vec<HostedNode>,
     connections: Connections,
+    // RENAME local local_listeners
     local: BTreeMap<Endpoint, (usize, ListenerInfo)>,
+    // RENAME flushers flush_pools
     flushers: Pools,
+    // RENAME workers job_pools
     workers: Pools,
+    // RENAME readers read_pools
     readers: Pools,
     /// One thread per node, for [`Output::Defer`].
+    // RENAME background background_pools
     background: Pools,
     /// One pool per node, for jobs without a file.
+    // RENAME offload offload_pools
     pub(super) offload: Pools,
+    // RENAME data data_runtime
     data: Handle,
+    // RENAME control control_runtime
     control: Handle,
     accepting_stopped: watch::Sender<bool>,
     /// Whether a node has emitted [`Output::Ready`].
     ready: AtomicBool,
     exit_reason: Mutex<Option<ExitReason>>,
+    // RENAME stopped stopped_nodes
     stopped: Mutex<Vec<bool>>,
-    /// Number of open ZooKeeper sessions.
+    // RENAME sessions zookeeper_session_count
     sessions: AtomicUsize,
     changed: ChangeNotifier,
     connector: Connector,
@@ -355,6 +368,7 @@ impl Shared {
         &self.peer_limits
     }
 
+    // RENAME versions version_cache
     pub(super) fn versions(&self) -> &peers::VersionCache {
         &self.versions
     }
@@ -403,6 +417,7 @@ impl Shared {
     }
 
     /// Returns a node's TLS configuration for peers in `role`, or `None` for plaintext.
+    // RENAME tls_to client_tls_for
     pub(super) fn tls_to(&self, node: usize, role: Role) -> Option<ReloadableTls<ClientConfig>> {
         let tls = &self.node(node).tls;
         match role {
@@ -447,6 +462,7 @@ impl Shared {
     }
 
     /// Delivers an event to a node and executes its outputs.
+    // RENAME on deliver_event
     pub(super) fn on(
         self: &Arc<Self>,
         node: usize,
@@ -518,15 +534,18 @@ impl Shared {
         }
     }
 
+    // RENAME flushers flush_pools
     pub(super) fn flushers(&self) -> &Pools {
         &self.flushers
     }
 
     /// Returns the pools for long-running jobs, with one thread per disk.
+    // RENAME workers job_pools
     pub(super) fn workers(&self) -> &Pools {
         &self.workers
     }
 
+    // RENAME readers read_pools
     pub(super) fn readers(&self) -> &Pools {
         &self.readers
     }

@@ -15,7 +15,6 @@ impl ExitReason {
     }
 }
 
-/// Listens for termination signals.
 #[derive(Debug)]
 pub(super) struct TerminationSignals {
     terminate: Signal,
@@ -38,7 +37,6 @@ impl TerminationSignals {
         })
     }
 
-    /// Waits for the next signal.
     pub(super) async fn next(&mut self) {
         let hangup = async {
             match &mut self.hangup {

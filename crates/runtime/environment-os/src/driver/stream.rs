@@ -112,7 +112,6 @@ impl Stream {
     }
 }
 
-/// A plaintext socket.
 #[derive(Debug)]
 pub(super) struct PlaintextSocket {
     pub(super) socket: TcpStream,
@@ -151,7 +150,7 @@ impl PlaintextSocket {
                 more,
             } => {
                 if more {
-                    // Otherwise every header and file range would end a packet and wake the reader.
+                    // Uncorked, each header and file range would end a packet and wake the reader.
                     self.set_corked(true)?;
                 }
                 Pin::new(&mut self.socket)

@@ -182,6 +182,7 @@ impl Fixture {
         stream
     }
 
+    // RENAME next next_event
     fn next(&self) -> NodeEvent {
         self.events.recv_timeout(TIMEOUT).expect("an event")
     }
@@ -224,6 +225,7 @@ fn request(command: u8, tag: u32, len: usize) -> Vec<u8> {
     request
 }
 
+// RENAME framed with_length_prefix
 fn framed(request: &[u8]) -> Vec<u8> {
     [
         &u32::try_from(request.len()).expect("short").to_be_bytes(),
@@ -351,7 +353,7 @@ fn disconnect_is_detected_while_response_is_pending() {
     assert_eq!(fixture.next(), NodeEvent::Disconnected(id.connection));
 }
 
-/// Sends an echo request and checks the response.
+// RENAME echo assert_echo
 fn echo(stream: &mut TcpStream) {
     let request = request(b'e', 1, 9);
     stream.write_all(&framed(&request)).expect("sent");

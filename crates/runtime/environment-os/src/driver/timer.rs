@@ -13,6 +13,7 @@ use super::shared::Shared;
 
 #[derive(Debug)]
 pub(super) struct Timer {
+    // RENAME due next_tick_nanos
     due: AtomicU64,
     thread: OnceLock<Thread>,
     stopped: AtomicBool,

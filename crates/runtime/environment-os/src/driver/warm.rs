@@ -62,7 +62,8 @@ impl CacheWarmer {
         false
     }
 
-    /// Must be called after a write, which changes the next range.
+    /// Forgets the checked range. Must be called after each write, because the write changes which
+    /// range is sent next.
     pub(super) fn reset(&mut self) {
         *self = Self::default();
     }

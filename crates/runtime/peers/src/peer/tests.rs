@@ -46,6 +46,7 @@ fn call(id: u64, correlation_id: i32, deadline: Instant) -> Call {
 }
 
 /// Returns a call whose version is negotiated.
+// RENAME heartbeat heartbeat_call
 fn heartbeat(id: u64, level: Option<MetadataVersion>) -> Call {
     let request = crate::negotiated_request(BrokerHeartbeatRequest::default(), "test", level);
     call_with_request(id, request, NOW + Duration::from_secs(5))
@@ -302,6 +303,7 @@ fn connection_ends_on_disconnect_or_idle_timeout() {
     assert!(peer.is_expired(idle));
 }
 
+// RENAME framed encode_response_frame
 fn framed<M: codec::Message>(api: ApiKey, correlation_id: i32, response: &M) -> Vec<u8> {
     let frame = encode_response(api, 1, correlation_id, response);
     let frame = frame.expect("short").into_bytes().expect("memory");

@@ -363,6 +363,7 @@ fn throttled_connection_is_muted() {
     assert!(connection.writer().is_empty() && connection.is_throttled());
 }
 
+// RENAME LARGE LARGE_REQUEST_BYTES
 const LARGE: usize = 120_000;
 
 fn large_request_of(api: ApiKey) -> Vec<u8> {

@@ -13,6 +13,7 @@ impl DirectoryState {
     ///
     /// A log revokes the claim before it resets its checkpoint entry. So either the reset is
     /// applied after this write, or this write sees the revocation and is skipped.
+    // RENAME set_cleaned set_cleaner_offset
     pub(super) fn set_cleaned(
         &self,
         partition: &TopicPartition,
@@ -35,6 +36,7 @@ impl DirectoryState {
     }
 
     /// Lowers a log's entry to `offset` after a truncation.
+    // RENAME lower_cleaned lower_cleaner_offset
     pub(crate) fn lower_cleaned(
         &self,
         partition: &TopicPartition,
@@ -45,6 +47,7 @@ impl DirectoryState {
     }
 
     /// Removes a log's entry, so that a new log of the same name does not inherit it.
+    // RENAME forget_cleaned remove_cleaner_offset
     pub(crate) fn forget_cleaned(&self, partition: &TopicPartition) -> Result<(), LogError> {
         self.cleaner_offsets.update(self, partition, |_| None)
     }

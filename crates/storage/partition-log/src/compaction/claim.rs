@@ -5,6 +5,7 @@ use std::sync::{Arc, Weak};
 
 /// The exclusive right to compact a log. Dropping it allows the next cleaning to begin.
 #[derive(Debug, Default)]
+// RENAME Claim CleanerClaim
 pub(crate) struct Claim {
     is_revoked: AtomicBool,
 }
@@ -17,7 +18,7 @@ impl Claim {
     }
 }
 
-/// The log's reference to the current [`Claim`]. Dropping it revokes the claim.
+/// The log's reference to the current [`CleanerClaim`]. Dropping it revokes the claim.
 #[derive(Debug, Default)]
 pub(crate) struct ClaimSlot(Weak<Claim>);
 

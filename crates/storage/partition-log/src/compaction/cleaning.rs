@@ -24,7 +24,6 @@ use crate::config::LogConfig;
 use crate::error::LogError;
 use crate::files::LogFiles;
 
-/// Statistics of a completed cleaning.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct CleaningStats {
     /// The first dirty offset before the cleaning.
@@ -41,12 +40,10 @@ pub struct CleaningStats {
     pub next_delete_horizon: Option<Timestamp>,
 }
 
-/// The state of a cleaning after a step.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum CleaningProgress {
     /// Another step is needed. Contains the number of bytes read and written by this step.
     Continue(u64),
-    /// The cleaning is complete.
     Done(CleaningStats),
     /// The cleaning was aborted for the given reason, usually because the log changed.
     Abandoned(&'static str),
@@ -59,13 +56,15 @@ pub struct Cleaning {
     pub(super) config: Arc<LogConfig>,
     /// The segments from the start of the log to the end of the dirty range.
     pub(super) sources: Vec<SourceSegment>,
-    /// The dirty offset range.
+    // RENAME range dirty_range
     pub(super) range: Range<Offset>,
     pub(super) filter: BatchFilter,
     /// Tombstones in legacy message formats are retained if their segment's last append is later
     /// than this time.
+    // RENAME old_tombstones_since legacy_tombstone_cutoff
     pub(super) old_tombstones_since: Timestamp,
     /// The log's truncation counter when the cleaning began.
+    // RENAME truncations truncation_count
     pub(super) truncations: u64,
     pub(super) file: Arc<dyn File>,
     step_bytes: AtomicU64,
@@ -81,17 +80,20 @@ impl std::fmt::Debug for Cleaning {
     }
 }
 
-/// The mutable state of a cleaning.
 pub(super) struct CleaningState {
     pub(super) offset_map: OffsetMap,
     pub(super) phase: Phase,
     /// Aborted transactions for the second pass.
     pub(super) aborted: Vec<AbortedTransaction>,
+    // RENAME groups segment_groups
     pub(super) groups: Vec<Range<usize>>,
     /// Base offsets of the replaced segments. The next step removes their files.
+    // RENAME replaced replaced_segments
     pub(super) replaced: Vec<Offset>,
+    // RENAME totals stats
     pub(super) totals: CleaningStats,
     /// Bytes read and written since progress was last reported.
+    // RENAME bytes unreported_bytes
     pub(super) bytes: u64,
     pub(super) error: Option<LogError>,
 }
@@ -114,7 +116,7 @@ pub(super) enum Phase {
 
 /// The state of copying one group of segments into a new segment.
 pub(super) struct GroupCopy {
-    /// Index into the cleaning's `groups`.
+    /// Index into the cleaning's `segment_groups`.
     pub(super) group_index: usize,
     pub(super) reader: SegmentReader,
     pub(super) transactions: TransactionTracker,
@@ -128,12 +130,17 @@ pub(super) struct CleaningInputs {
     pub(super) files: LogFiles,
     pub(super) config: Arc<LogConfig>,
     pub(super) sources: Vec<SourceSegment>,
+    // RENAME range dirty_range
     pub(super) range: Range<Offset>,
+    // RENAME rules filter
     pub(super) rules: BatchFilter,
+    // RENAME old_tombstones_since legacy_tombstone_cutoff
     pub(super) old_tombstones_since: Timestamp,
+    // RENAME truncations truncation_count
     pub(super) truncations: u64,
     pub(super) file: Arc<dyn File>,
     pub(super) aborted: Vec<AbortedTransaction>,
+    // RENAME map offset_map
     pub(super) map: OffsetMap,
 }
 
@@ -186,6 +193,7 @@ impl Cleaning {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
+    // RENAME step run_step
     fn step(&self, state: &mut CleaningState) -> Result<(), LogError> {
         // Remove the replaced segments immediately; readers keep their open file handles. Waiting
         // for `file.delete.delay.ms` would keep the whole old log on disk next to its compacted
@@ -231,6 +239,7 @@ impl Cleaning {
 
     /// Adds the keys of the next batch to the offset map. Returns `false` at the end of the dirty
     /// range or when the map is full.
+    // RENAME map_next map_next_batch
     fn map_next(
         &self,
         reader: &mut SegmentReader,
@@ -297,6 +306,7 @@ impl Cleaning {
     }
 
     /// Filters and copies the next batch. Returns `false` when the new segment is complete.
+    // RENAME copy_next copy_next_batch
     fn copy_next(
         &self,
         copying: &mut GroupCopy,
@@ -352,6 +362,7 @@ impl Cleaning {
     }
 
     /// Flushes the directory and checkpoints the new first dirty offset.
+    // RENAME close write_cleaner_checkpoint
     fn close(&self, below: Offset) -> Result<(), LogError> {
         self.files.sync_directory()?;
         let environment = &self.files.environment;

@@ -16,7 +16,7 @@ use crate::names::{CLEANED, FileKind, file_name};
 use crate::scan::BatchScan;
 use crate::segment::Segment;
 
-/// Size of the write buffer in bytes.
+// RENAME WRITE_BYTES WRITE_BUFFER_BYTES
 const WRITE_BYTES: usize = 1 << 20;
 
 /// A source segment's state when the cleaning began.
@@ -28,12 +28,14 @@ pub(super) struct SourceSegment {
     pub(super) size: u64,
     pub(super) offset_index_bytes: u64,
     pub(super) time_index_bytes: u64,
+    // RENAME created created_at
     pub(super) created: Timestamp,
+    // RENAME appended last_append_time
     pub(super) appended: Timestamp,
+    // RENAME has_aborted has_transaction_index
     pub(super) has_aborted: bool,
 }
 
-/// An item returned by [`SegmentReader::next`].
 pub(super) enum ReadItem {
     Batch(Batch),
     /// The end of the source segment with this index.
@@ -47,10 +49,12 @@ pub(super) struct SegmentReader {
     index: usize,
     end: usize,
     /// The scan of the current segment, and the next expected offset.
+    // RENAME open current_scan
     open: Option<(BatchScan, Offset)>,
 }
 
 impl SegmentReader {
+    // RENAME over for_segments
     pub(super) fn over(indexes: std::ops::Range<usize>) -> Self {
         Self {
             index: indexes.start,
@@ -114,10 +118,15 @@ fn open_source_segment(files: &LogFiles, source: &SourceSegment) -> Result<Batch
 pub(super) struct CleanedSegment {
     pub(super) segment: Segment,
     log: Arc<dyn File>,
+    // RENAME offsets offset_index
     offsets: Arc<dyn File>,
+    // RENAME times time_index
     times: Arc<dyn File>,
+    // RENAME transactions transaction_index
     transactions: Option<Arc<dyn File>>,
+    // RENAME pending write_buffer
     pending: Vec<u8>,
+    // RENAME written written_bytes
     written: u64,
 }
 
@@ -211,6 +220,7 @@ impl CleanedSegment {
         self.write(files)
     }
 
+    // RENAME write write_buffered
     fn write(&mut self, files: &LogFiles) -> Result<u64, LogError> {
         let bytes = self.pending.len() as u64;
         let operation = || format!("compacting {}", files.partition);

@@ -52,7 +52,6 @@ pub(super) struct GroupContext {
     pub(super) keeps_old_tombstones: bool,
 }
 
-/// The result of filtering a batch.
 #[derive(Debug)]
 pub(super) struct FilterResult {
     /// The batch to write, or `None` if it is removed entirely.

@@ -34,6 +34,7 @@ use crate::log::PartitionLog;
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub struct CleaningOptions {
     /// Maximum size of the offset map in bytes (`log.cleaner.dedupe.buffer.size`).
+    // RENAME keys_bytes_max offset_map_bytes_max
     pub keys_bytes_max: u64,
     /// Maximum load factor of the offset map (`log.cleaner.io.buffer.load.factor`).
     pub load_factor: f64,

@@ -28,6 +28,7 @@ pub(super) struct OffsetMap {
     hash_key: [u8; 16],
     len: usize,
     len_max: usize,
+    // RENAME latest latest_offset
     latest: Option<Offset>,
 }
 
@@ -126,7 +127,6 @@ impl OffsetMap {
         true
     }
 
-    /// Returns the latest offset of `key`.
     pub(super) fn get(&self, key: &[u8]) -> Option<Offset> {
         let slot = self.slots.get(self.find(key).0)?;
         let offset = i64::try_from(slot[2]).ok()?.checked_sub(1)?;
@@ -139,6 +139,7 @@ impl OffsetMap {
     }
 
     /// Returns the last mapped offset, if any.
+    // RENAME latest latest_offset
     pub(super) fn latest(&self) -> Option<Offset> {
         self.latest
     }

@@ -4,16 +4,16 @@ use std::ops::Range;
 
 use types::Offset;
 
-/// The part of a log that can be cleaned.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+// RENAME Cleanable CleanableRange
 pub struct Cleanable {
-    /// The first dirty offset.
+    // RENAME from first_dirty_offset
     pub from: Offset,
     /// Exclusive end of the cleanable range. Always a segment's base offset.
+    // RENAME below end_offset
     pub below: Offset,
     /// Total size of the segments that were cleaned before.
     pub clean_bytes: u64,
-    /// Total size of the dirty segments.
     pub dirty_bytes: u64,
     /// Whether `max.compaction.lag.ms` requires cleaning now.
     pub is_overdue: bool,

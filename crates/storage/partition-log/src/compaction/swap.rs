@@ -23,9 +23,13 @@ use crate::log::PartitionLog;
 use crate::names::{CLEANED, FileKind, SWAP, file_name};
 use crate::segment::Segment;
 
+// RENAME TRUNCATED REASON_TRUNCATED
 const TRUNCATED: &str = "the log was truncated meanwhile";
+// RENAME NOT_COMPACTED REASON_NOT_COMPACTED
 const NOT_COMPACTED: &str = "cleanup.policy of the topic does not have compact any more";
+// RENAME DELETED REASON_DELETED
 const DELETED: &str = "segments were deleted meanwhile";
+// RENAME STOPPING REASON_STOPPING
 const STOPPING: &str = "this broker is stopping";
 
 impl PartitionLog {
@@ -113,6 +117,7 @@ impl PartitionLog {
 
     /// Removes files left by an earlier cleaning. After a crash, a stale `.cleaned` file would make
     /// complete `.swap` files look unfinished.
+    // RENAME remove_unfinished remove_leftover_files
     fn remove_unfinished(&self) -> Result<(), LogError> {
         for name in self.files.list_file_names()? {
             if name.ends_with(CLEANED) || name.ends_with(SWAP) {
@@ -151,6 +156,7 @@ impl PartitionLog {
         progress
     }
 
+    // RENAME advance advance_cleaning
     fn advance(
         &mut self,
         cleaning: &Cleaning,

@@ -24,6 +24,7 @@ pub(super) struct TransactionTracker {
     aborted: BTreeMap<ProducerId, OpenAbortedTransaction>,
     committed: BTreeSet<ProducerId>,
     /// Aborted transactions that still have batches, for the new segment's transaction index.
+    // RENAME kept retained_aborted
     kept: Vec<AbortedTransaction>,
 }
 
@@ -90,6 +91,7 @@ impl TransactionTracker {
     }
 
     /// Returns the aborted transactions that ended since the last call and still have batches.
+    // RENAME take_kept take_retained_aborted
     pub(super) fn take_kept(&mut self) -> Vec<AbortedTransaction> {
         std::mem::take(&mut self.kept)
     }

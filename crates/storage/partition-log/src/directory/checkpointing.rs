@@ -14,6 +14,7 @@ use crate::log::PartitionLog;
 
 /// A disk job that checkpoints the current high watermarks, recovery points and log start offsets.
 /// It does nothing after its directory has been closed or dropped.
+// RENAME Checkpoint CheckpointJob
 pub struct Checkpoint {
     environment: Arc<DirectoryState>,
     file: Arc<dyn File>,

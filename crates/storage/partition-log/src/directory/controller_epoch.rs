@@ -9,6 +9,7 @@ use super::{LogDirectory, read_if_present};
 use crate::error::{IoContext, LogError};
 use crate::text_files::{find_property, write_properties};
 
+// RENAME CONTROLLER CONTROLLER_EPOCH_FILE
 const CONTROLLER: &str = ".highwater-controller";
 
 impl LogDirectory {

@@ -12,6 +12,7 @@ use crate::names::DirectoryKind;
 /// The minimum end offset of each log when it is first opened. No other lock is taken while this
 /// one is held.
 #[derive(Debug)]
+// RENAME ExpectedEnds ExpectedEndOffsets
 pub(super) struct ExpectedEnds(Mutex<BTreeMap<TopicPartition, Offset>>);
 
 impl ExpectedEnds {

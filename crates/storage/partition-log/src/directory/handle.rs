@@ -17,7 +17,6 @@ pub struct DirectoryHandle {
 }
 
 impl DirectoryHandle {
-    /// Returns the path of the directory.
     #[must_use]
     pub fn path(&self) -> &Path {
         &self.environment.path
@@ -29,7 +28,6 @@ impl DirectoryHandle {
         self.id
     }
 
-    /// Returns the size and the free space of the volume.
     pub fn usage(&self) -> Result<DiskUsage, LogError> {
         self.disk()
             .usage(self.path())

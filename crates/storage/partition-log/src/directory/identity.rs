@@ -9,6 +9,7 @@ use super::read_if_present;
 use crate::error::{IoContext, LogError};
 use crate::text_files::{find_property, write_properties};
 
+// RENAME FILE META_PROPERTIES_FILE
 pub(super) const FILE: &str = "meta.properties";
 
 /// The cluster and node that a log directory must belong to.
@@ -149,8 +150,8 @@ impl MetaProperties {
     }
 }
 
-/// The property that is being validated.
 #[derive(Clone, Copy)]
+// RENAME Key IdentityProperty
 enum Key {
     NodeId,
     ClusterId,

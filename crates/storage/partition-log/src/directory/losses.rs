@@ -9,6 +9,7 @@ use environment::OpenMode;
 use super::{DirectoryHandle, read_if_present};
 use crate::error::{IoContext, LogError};
 
+// RENAME LOSSES LOSSES_FILE
 const LOSSES: &str = ".highwater-losses";
 /// Size limit in bytes. When it is exceeded, the oldest lines are dropped.
 const BYTES_MAX: usize = 256 << 10;

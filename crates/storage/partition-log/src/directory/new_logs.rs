@@ -21,6 +21,7 @@ use crate::files::allow_missing;
 use crate::names::PARTITION_METADATA;
 use crate::text_files;
 
+// RENAME FILE NEW_LOGS_FILE
 const FILE: &str = ".highwater-new-logs";
 
 /// The logs listed in the file. The lock is held while the file is written, and no other lock is
@@ -124,6 +125,7 @@ impl State {
 }
 
 /// Parses the file. The last line for a partition wins, and a truncated line is ignored.
+// RENAME read parse_topic_ids
 fn read(content: &[u8]) -> BTreeMap<TopicPartition, TopicId> {
     let text = String::from_utf8_lossy(content);
     let complete_lines = text

@@ -23,7 +23,6 @@ pub struct OfflineDirectory {
 /// The log directories of a node, in the order of `log.dirs`.
 #[derive(Debug)]
 pub struct OpenedDirectories {
-    /// The usable directories.
     pub open: Vec<LogDirectory>,
     /// The directories whose disk failed. Their data may become available again.
     pub offline: Vec<OfflineDirectory>,
@@ -57,6 +56,7 @@ impl OpenedDirectories {
     }
 
     /// Returns the open directory at `path`, or an error that explains why it is unavailable.
+    // RENAME at directory_at
     pub fn at(&self, path: &Path) -> Result<&LogDirectory, LogError> {
         if let Some(found) = self.open.iter().find(|directory| directory.path() == path) {
             return Ok(found);

@@ -122,6 +122,7 @@ fn parse_clean_shutdown_marker(marker: &[u8]) -> BrokerEpoch {
 }
 
 /// Writes the running marker with the boot ID and the broker epoch.
+// RENAME write_running write_running_marker
 pub(super) fn write_running(
     disk: &dyn Disk,
     path: &Path,
@@ -141,12 +142,14 @@ pub(super) fn write_running(
 
 /// Removes the running marker, so that the next start counts as unclean. Errors are ignored,
 /// because the disk has already failed.
+// RENAME remove_running remove_running_marker
 pub(super) fn remove_running(disk: &dyn Disk, path: &Path) {
     let _ = disk.remove_file(&path.join(RUNNING_MARKER));
     let _ = disk.sync_dir(path);
 }
 
 /// Writes Kafka's clean shutdown marker and removes the running marker.
+// RENAME write_clean write_clean_shutdown_marker
 pub(super) fn write_clean(
     disk: &dyn Disk,
     path: &Path,

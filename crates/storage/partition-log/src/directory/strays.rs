@@ -22,9 +22,11 @@ const STATE_FILE: &str = ".highwater-stray";
 /// The stray directories of one log directory. The lock is held while state files are written, and
 /// no other lock is taken meanwhile.
 #[derive(Debug, Default)]
+// RENAME Strays StrayDirectories
 pub(crate) struct Strays(Mutex<Vec<Stray>>);
 
 #[derive(Clone, Debug)]
+// RENAME Stray StrayDirectory
 struct Stray {
     path: PathBuf,
     partition: PartitionIndex,
@@ -32,6 +34,7 @@ struct Stray {
     topic_id: Option<TopicId>,
     /// When the directory became stray. If it has no state file, this is `None` until the first
     /// retention check.
+    // RENAME since stray_since
     since: Option<Timestamp>,
     /// Whether a metadata record removed the topic or this replica.
     removed: bool,
@@ -134,6 +137,7 @@ impl Stray {
     }
 }
 
+// RENAME read load_stray
 fn read(disk: &dyn Disk, path: PathBuf, partition: &TopicPartition) -> Result<Stray, LogError> {
     let metadata = read_if_present(disk, &path.join(PARTITION_METADATA))?;
     let state_file = read_if_present(disk, &path.join(STATE_FILE))?.unwrap_or_default();

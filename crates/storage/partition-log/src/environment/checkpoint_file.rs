@@ -12,17 +12,19 @@ use crate::text_files;
 /// The content of a checkpoint file.
 pub(crate) type Offsets = BTreeMap<TopicPartition, Offset>;
 
-/// A checkpoint file and its content. `writer` is locked before `versions`.
+/// A checkpoint file and its content. `write_lock` is taken before `versions`.
 #[derive(Debug)]
 pub(crate) struct CheckpointFile {
     name: &'static str,
     /// Held from choosing the new content until it is durable.
+    // RENAME writer write_lock
     writer: Mutex<()>,
     /// This lock is never held during I/O.
     versions: Mutex<Versions>,
 }
 
 #[derive(Debug)]
+// RENAME Versions ContentVersions
 struct Versions {
     durable: Arc<Offsets>,
     /// The content that is being written. After a crash, the file has either this or the durable

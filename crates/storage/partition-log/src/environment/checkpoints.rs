@@ -30,6 +30,7 @@ pub(crate) struct Checkpoints {
     high_watermarks: CheckpointFile,
     /// Partition directories to flush before log start offsets are written. No other lock is taken
     /// while this one is held.
+    // RENAME unflushed unflushed_directories
     unflushed: Mutex<BTreeSet<PathBuf>>,
     /// Set when the directory is released, which cancels periodic writes.
     is_cancelled: AtomicBool,
@@ -60,8 +61,8 @@ pub(crate) enum LogState {
     Closed,
 }
 
-/// Selects one of the checkpoint files.
 #[derive(Clone, Copy, PartialEq, Eq)]
+// RENAME Kind CheckpointKind
 enum Kind {
     HighWatermarks,
     RecoveryPoints,
@@ -81,7 +82,6 @@ impl Kind {
 }
 
 impl Checkpoints {
-    /// Starts from the content of the three files.
     pub(crate) fn new(
         recovery_points: Vec<(TopicPartition, Offset)>,
         log_starts: Vec<(TopicPartition, Offset)>,
@@ -121,6 +121,7 @@ impl Checkpoints {
     }
 
     /// Updates the offsets of a log. Returns `false` if the log is unknown.
+    // RENAME change update_offsets
     fn change(&self, partition: &TopicPartition, change: impl FnOnce(&mut LogOffsets)) -> bool {
         lock(&self.logs).get_mut(partition).map(change).is_some()
     }
@@ -249,6 +250,7 @@ impl DirectoryState {
 
     /// Forgets a deleted log. Its entries may stay in the files, because
     /// [`Self::forget_checkpoints`] runs before a log of the same name is created.
+    // RENAME forget forget_log
     pub(crate) fn forget(&self, partition: &TopicPartition) {
         let checkpoints = &self.checkpoints;
         checkpoints.change(partition, |offsets| {
@@ -280,13 +282,11 @@ impl DirectoryState {
         self.forget_cleaned(partition)
     }
 
-    /// Writes the current recovery points and log start offsets.
     pub(crate) fn write_checkpoints(&self) -> Result<(), LogError> {
         self.write_current(Kind::RecoveryPoints)?;
         self.write_current(Kind::LogStarts)
     }
 
-    /// Writes the current high watermarks.
     pub(crate) fn write_high_watermarks(&self) -> Result<(), LogError> {
         self.write_current(Kind::HighWatermarks)
     }
@@ -344,6 +344,7 @@ impl DirectoryState {
     }
 
     /// Returns whether any log other than the metadata log is still open.
+    // RENAME any_open has_open_logs
     pub(crate) fn any_open(&self) -> bool {
         let metadata_partition = lock(&self.metadata_partition).clone();
         let logs = lock(&self.checkpoints.logs);

@@ -13,6 +13,7 @@ use super::SharedEntries;
 #[derive(Debug)]
 pub(super) struct EvictingDisk {
     pub(super) disk: Arc<dyn Disk>,
+    // RENAME cached cache_entries
     pub(super) cached: Arc<SharedEntries>,
 }
 

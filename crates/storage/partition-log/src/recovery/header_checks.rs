@@ -10,8 +10,8 @@ use crate::log::PartitionLog;
 use crate::names::FileKind;
 use crate::scan::{BatchScan, InvalidBytes};
 
-/// Number of subsequent batches that are checked to confirm a new leader epoch. With only one, a
-/// corrupt epoch in that batch would cause the intact batch before it to be rejected.
+/// Number of subsequent batches that are checked to confirm a new leader epoch. If only one were
+/// checked and its epoch were corrupt, the intact batch before it would be rejected.
 const CONFIRMING_BATCHES: usize = 2;
 
 impl PartitionLog {

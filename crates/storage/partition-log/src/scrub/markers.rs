@@ -20,8 +20,8 @@ struct TransactionSpan {
     first_record: Option<Offset>,
 }
 
-/// The transactions of one slice.
 #[derive(Debug, Default)]
+// RENAME Markers SliceTransactions
 pub(super) struct Markers {
     open: BTreeMap<ProducerId, TransactionSpan>,
     /// Aborted transactions by the offset of their marker.

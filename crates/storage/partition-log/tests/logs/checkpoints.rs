@@ -21,6 +21,7 @@ fn with_pending_checkpoint() -> (Fixture, Checkpoint) {
     (fixture, checkpoint)
 }
 
+// RENAME run run_checkpoint
 fn run(checkpoint: &Checkpoint) {
     checkpoint.run().unwrap();
 }

@@ -28,6 +28,7 @@ const OPTIONS: CleaningOptions = CleaningOptions {
     hash_key: [3; 16],
     keeps_tombstones: false,
 };
+// RENAME DAY DAY_MS
 const DAY: i64 = 24 * 3600 * 1000;
 
 /// A record's key and value. A tombstone has no value.
@@ -133,6 +134,7 @@ impl CompactionFixture {
         }
     }
 
+    // RENAME clean run_cleaning
     fn clean(
         &mut self,
         stable_end: i64,
@@ -191,10 +193,12 @@ impl CompactionFixture {
         }
     }
 
+    // RENAME names file_names
     fn names(&self) -> Vec<String> {
         self.disk.disk.names(&log_path())
     }
 
+    // RENAME has_leftovers has_leftover_files
     fn has_leftovers(&self) -> bool {
         let names = self.names();
         names
@@ -202,7 +206,6 @@ impl CompactionFixture {
             .any(|name| name.ends_with(".swap") || name.ends_with(".cleaned"))
     }
 
-    /// Returns the base offsets of all segments.
     fn segment_bases(&self) -> BTreeSet<i64> {
         let names = match self.log.as_ref().is_some_and(PartitionLog::exists) {
             true => self.names(),
@@ -222,6 +225,7 @@ struct Model {
 #[derive(Clone)]
 struct ModelBatch {
     records: Records,
+    // RENAME horizon delete_horizon
     horizon: Option<i64>,
 }
 

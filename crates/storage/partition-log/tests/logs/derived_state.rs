@@ -10,6 +10,7 @@ use types::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, Timestamp};
 use crate::support::scrubbing::{read_batches, repair_all, scrub, segment_bases};
 use crate::support::{Fixture, log_path, segment_path, small_config};
 
+// RENAME END LOG_END_OFFSET
 const END: i64 = 120;
 
 fn append(fixture: &mut Fixture, batch: &bytes::Bytes) {

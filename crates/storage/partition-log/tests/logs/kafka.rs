@@ -22,6 +22,7 @@ use types::{
     Timestamp, TopicId, TopicName, TopicPartition,
 };
 
+// RENAME Kafka KafkaTools
 struct Kafka {
     jars: PathBuf,
     home: PathBuf,
@@ -76,6 +77,7 @@ impl Kafka {
         text
     }
 
+    // RENAME dump dump_log
     fn dump(&self, files: &[PathBuf], more: &[&str]) -> String {
         let names: Vec<_> = files
             .iter()
@@ -127,6 +129,7 @@ fn append(log: &mut PartitionLog, epoch: i32, batch: &Batch) {
         .unwrap();
 }
 
+// RENAME write append_batches
 fn write(log: &mut PartitionLog, epoch: i32, prefix: &str, batches: i32) {
     let codecs = [
         Compression::None,
@@ -148,6 +151,7 @@ fn write(log: &mut PartitionLog, epoch: i32, prefix: &str, batches: i32) {
     }
 }
 
+// RENAME values read_values
 fn values(log: &mut PartitionLog) -> Vec<String> {
     let request = ReadRequest {
         from: log.log_start_offset(),
@@ -246,6 +250,7 @@ fn kafka_dump_log_tool_reads_all_files() {
 }
 
 /// A Kafka process with the broker and controller roles.
+// RENAME Broker KafkaBroker
 struct Broker {
     child: Child,
     port: u16,

@@ -24,6 +24,7 @@ use types::{
 const RETENTION_MS: i64 = 3_600_000;
 
 /// Kafka's log cleaner, running in a child process.
+// RENAME Cleaner KafkaCleaner
 struct Cleaner {
     child: Child,
     input: ChildStdin,
@@ -79,6 +80,7 @@ impl Drop for Cleaner {
     }
 }
 
+// RENAME Writer RandomWriter
 struct Writer<'a> {
     log: &'a mut PartitionLog,
     rng: &'a mut Rng,
@@ -96,6 +98,7 @@ impl Writer<'_> {
             .unwrap();
     }
 
+    // RENAME write append_random_batch
     fn write(&mut self, epoch: i32) {
         let codec = Compression::ALL[self.rng.next_below(5) as usize];
         let mut builder = BatchBuilder::new(Offset(0)).compression(codec);
@@ -155,6 +158,7 @@ fn close(directory: LogDirectory, mut log: PartitionLog) {
     assert!(directory.close_clean(BrokerEpoch(1)).unwrap());
 }
 
+// RENAME clean run_cleaning
 fn clean(log: &mut PartitionLog, keys_bytes_max: u64, now: Now) -> (i64, i64) {
     let options = CleaningOptions {
         keys_bytes_max,
@@ -204,6 +208,7 @@ fn records(log: &Path) -> Vec<(HeaderFields, Record)> {
     all
 }
 
+// RENAME copy copy_directory
 fn copy(from: &Path, to: &Path) {
     std::fs::create_dir_all(to).unwrap();
     for entry in std::fs::read_dir(from).unwrap() {

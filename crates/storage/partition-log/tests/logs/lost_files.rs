@@ -46,6 +46,7 @@ type IndexFault = fn(&[u8]) -> Vec<u8>;
 
 #[test]
 fn corrupt_time_index_affects_neither_retention_nor_lookups() {
+    // RENAME ENTRY TIME_ENTRY_BYTES
     const ENTRY: usize = 12;
     let zeroes = |intact: &[u8]| vec![0; intact.len()];
     let nothing = |_: &[u8]| Vec::<u8>::new();
@@ -142,6 +143,7 @@ fn truncated_epoch_checkpoint_is_rebuilt() {
 }
 
 /// Corrupts a random file by flipping a bit, or by truncating, overwriting or extending its tail.
+// RENAME corrupt corrupt_random_file
 fn corrupt(fixture: &Fixture, rng: &mut Rng) {
     let names = fixture.disk.names(&log_path());
     let name = &names[rng.next_below(names.len() as u64) as usize];

@@ -161,8 +161,8 @@ fn records_after_misdirected_write_survive_process_crash() {
     {
         for to in (0..content.len()).step_by(37) {
             let len = (content.len() - from).min(content.len() - to);
-            // Skip writes that cover all of a batch except its final zero byte. The zero that
-            // starts the next batch would make it valid.
+            // Skip writes that cover all of a batch except its final zero byte, because a zero that
+            // follows could complete the batch and make it valid.
             if from.abs_diff(to) < len || (from + len) % 145 == 144 {
                 continue;
             }

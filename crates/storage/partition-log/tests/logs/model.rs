@@ -15,6 +15,7 @@ struct Model {
     /// The base offsets of all batches, and the log end offset.
     boundaries: BTreeSet<i64>,
     /// All values ever written at each offset, because a crash may restore truncated records.
+    // RENAME written written_values
     written: BTreeMap<i64, BTreeSet<String>>,
     epoch: i32,
 }
@@ -37,6 +38,7 @@ impl Model {
         self.boundaries.insert(end);
     }
 
+    // RENAME advance advance_start
     fn advance(&mut self, offset: i64) {
         self.values.drain(..(offset - self.start) as usize);
         self.start = offset;
@@ -48,6 +50,7 @@ struct ModelTest {
     model: Model,
     rng: Rng,
     next_value: u64,
+    // RENAME flushed flushed_offset
     flushed: i64,
 }
 
@@ -251,6 +254,7 @@ impl ModelTest {
         boundaries
     }
 
+    // RENAME check assert_matches_model
     fn check(&mut self) {
         let log = self.fixture.log();
         assert_eq!(log.log_start_offset().0, self.model.start);
@@ -274,6 +278,7 @@ impl ModelTest {
         }
     }
 
+    // RENAME step run_random_operation
     fn step(&mut self) {
         self.fixture.now.instant.0 += 1_000_000_000;
         self.fixture.now.wall.0 += 1000;

@@ -6,6 +6,7 @@ use crate::support::*;
 use partition_log::{LeaderBatch, PartitionLog};
 use types::{BrokerEpoch, LeaderEpoch, PartitionIndex, TopicId, TopicPartition};
 
+// RENAME ID TOPIC_ID
 const ID: TopicId = TopicId::from_u128(4711);
 
 fn partition_with_index(partition: i32) -> TopicPartition {

@@ -15,6 +15,7 @@ fn crc32(bytes: &[u8]) -> u32 {
     })
 }
 
+// RENAME message legacy_message
 fn message(magic: u8, attributes: u8, offset: i64, time: i64, value: &[u8]) -> Vec<u8> {
     let mut body = vec![magic, attributes];
     if magic == 1 {
@@ -71,6 +72,7 @@ fn old_messages(magic: u8, is_compressed: bool, pairs: i64) -> Vec<u8> {
 }
 
 /// Returns a closed log with 20 legacy messages followed by one v2 batch.
+// RENAME fixture legacy_log
 fn fixture(magic: u8, is_compressed: bool) -> Fixture {
     let mut fixture = Fixture::new(small_config());
     for number in 0..21 {
@@ -88,7 +90,6 @@ fn fixture(magic: u8, is_compressed: bool) -> Fixture {
     fixture
 }
 
-/// Reads all records from offset `from` on.
 fn read(fixture: &mut Fixture, from: i64) -> Vec<(i64, String)> {
     let request = ReadRequest {
         from: Offset(from),
@@ -119,6 +120,7 @@ fn for_each_format(check: impl Fn(Fixture, u8)) {
     }
 }
 
+// RENAME expected expected_records
 fn expected(from: i64, end: i64) -> Vec<(i64, String)> {
     let age = |offset| if offset < 20 { "old" } else { "new" };
     (from..end)

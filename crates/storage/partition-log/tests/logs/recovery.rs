@@ -465,7 +465,6 @@ fn write_transactions(
     aborted
 }
 
-/// Returns the aborted transactions of the whole log.
 fn all_aborted_transactions(fixture: &mut Fixture) -> Vec<(Offset, Offset)> {
     let found = fixture.log().aborted_in(Offset(0)..Offset(1000)).unwrap();
     let found = found.iter();

@@ -5,7 +5,6 @@ use partition_log::LeaderBatch;
 use records::{Batch, BatchBuilder};
 use types::{LeaderEpoch, Offset, Timestamp};
 
-/// Appends a batch with one record per timestamp.
 fn append(fixture: &mut Fixture, times: &[i64]) {
     let mut batch = BatchBuilder::new(Offset(0));
     for time in times {

@@ -5,7 +5,6 @@ use crate::support::*;
 use environment::Disk as _;
 use types::{LeaderEpoch, Offset};
 
-/// Returns the log start offset and the log end offset.
 fn log_range(fixture: &mut Fixture) -> (Offset, Offset) {
     let log = fixture.log();
     (log.log_start_offset(), log.log_end_offset())
@@ -191,8 +190,7 @@ fn truncation_by_recovery_is_durable_after_flush() {
     }
 }
 
-/// The truncation detects corruption below the recovery point as it reads, and leaves a log that
-/// can be repaired.
+/// A truncation that reads corrupt data below the recovery point must leave the log repairable.
 #[test]
 fn log_is_repairable_after_truncation_hits_undetected_corruption() {
     let mut intact = flushed_log(38);

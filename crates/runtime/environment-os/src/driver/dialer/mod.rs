@@ -36,13 +36,11 @@ const LOOKUP_INTERVAL: Duration = Duration::from_secs(1);
 /// connection must then be closed.
 pub(super) type AddressChange = Pin<Box<dyn Future<Output = io::Error> + Send>>;
 
-/// An established connection.
 pub(super) struct DialedConnection {
     pub(super) stream: TcpStream,
     pub(super) address_change: AddressChange,
 }
 
-/// The reason why a connection could not be established.
 #[derive(Debug)]
 pub(super) enum DialError {
     /// The lookup failed, and no address is cached.
@@ -185,6 +183,7 @@ impl AddressUpdates {
     }
 
     /// Returns the addresses to start with, and whether they came from the cache.
+    // RENAME first initial_addresses
     async fn first(&mut self) -> Result<(Vec<SocketAddr>, bool), DialError> {
         let cached = self.resolver.cached(&self.host);
         let mut lookup = self.resolver.lookup(&self.host);
@@ -200,6 +199,7 @@ impl AddressUpdates {
     }
 
     /// Returns the result of the next successful lookup.
+    // RENAME next next_addresses
     async fn next(&mut self) -> Vec<SocketAddr> {
         loop {
             let mut lookup = match self.lookup.take() {

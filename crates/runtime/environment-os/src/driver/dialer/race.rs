@@ -17,6 +17,7 @@ const ATTEMPT_DELAY: Duration = Duration::from_millis(250);
 const RETRY_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The error of each address.
+// RENAME Failures AddressErrors
 pub(super) type Failures = BTreeMap<SocketAddr, io::Error>;
 
 /// Connection attempts in progress. Dropping the race cancels them.
@@ -24,6 +25,7 @@ pub(super) type Failures = BTreeMap<SocketAddr, io::Error>;
 /// An address that does not respond is tried again on a new socket. The kernel's own
 /// retransmissions back off exponentially, so they would notice the end of a network partition
 /// several seconds late.
+// RENAME Race ConnectRace
 pub(super) struct Race {
     /// The addresses that have not failed, in the order in which to try them.
     candidates: VecDeque<SocketAddr>,

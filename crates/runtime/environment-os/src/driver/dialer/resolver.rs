@@ -26,7 +26,6 @@ pub(super) type LookupFn = Arc<dyn Fn(&str) -> io::Result<Vec<SocketAddr>> + Sen
 /// At least one address, or the reason why there is none.
 pub(super) type LookupResult = Result<Vec<SocketAddr>, String>;
 
-/// Looks up a name with the resolver of the operating system.
 pub(super) fn system_lookup(host: &str) -> io::Result<Vec<SocketAddr>> {
     Ok((host, 0).to_socket_addrs()?.collect())
 }
@@ -47,6 +46,7 @@ impl Lookup {
     }
 }
 
+// RENAME Entry CacheEntry
 struct Entry {
     /// The result of the last successful lookup.
     addresses: Vec<SocketAddr>,
@@ -83,6 +83,7 @@ impl Resolver {
     }
 
     /// Returns the addresses from the last successful lookup of `host`, if any.
+    // RENAME cached cached_addresses
     pub(super) fn cached(&self, host: &str) -> Vec<SocketAddr> {
         if let Some(address) = parse_literal(host) {
             return vec![address];
@@ -124,7 +125,7 @@ impl Resolver {
                 .get_mut(&host)
                 .map(|entry| self.join_or_spawn(&host, entry));
             if let Some(mut lookup) = lookup {
-                // `complete` has already cached or logged the result.
+                // `record_result` has already cached or logged the result.
                 let _ = lookup.result().await;
             }
         }
@@ -145,6 +146,7 @@ impl Resolver {
         lookup.clone()
     }
 
+    // RENAME run run_lookup
     async fn run(&self, host: String) -> LookupResult {
         let _permit = self.permits.acquire().await;
         let lookup_fn = Arc::clone(&self.lookup_fn);
@@ -155,6 +157,7 @@ impl Resolver {
         }
     }
 
+    // RENAME complete record_result
     fn complete(&self, host: &str, result: &LookupResult) {
         let mut entries = lock(&self.entries);
         let Some(entry) = entries.get_mut(host) else {
@@ -186,6 +189,7 @@ pub(super) fn format_ips(addresses: &[SocketAddr]) -> String {
     ips.join(", ")
 }
 
+// RENAME parse_literal parse_ip_literal
 fn parse_literal(host: &str) -> Option<SocketAddr> {
     host.parse().ok().map(|ip: IpAddr| SocketAddr::new(ip, 0))
 }

@@ -13,10 +13,13 @@ use crate::driver::shared::lock;
 /// Timeout that keeps a failing test from hanging.
 const TEST_TIMEOUT: Duration = Duration::from_secs(20);
 const HOST: &str = "broker.test";
+// RENAME FIRST FIRST_IP
 const FIRST: &str = "127.0.0.2";
+// RENAME SECOND SECOND_IP
 const SECOND: &str = "127.0.0.3";
 
 #[derive(Clone)]
+// RENAME Behavior LookupBehavior
 enum Behavior {
     Resolve(Vec<&'static str>),
     Fail,
@@ -68,7 +71,7 @@ impl Fixture {
         }
     }
 
-    /// Creates a fixture with `FIRST` in the address cache, then switches the name server to
+    /// Creates a fixture with `FIRST_IP` in the address cache, then switches the name server to
     /// `behavior`.
     async fn with_cache(behavior: Behavior) -> Self {
         let fixture = Self::new(Behavior::Resolve(vec![FIRST]));
@@ -78,6 +81,7 @@ impl Fixture {
         fixture
     }
 
+    // RENAME set set_behavior
     fn set(&self, behavior: Behavior) {
         *lock(&self.name_server.behavior) = behavior;
         self.name_server.changed.notify_all();

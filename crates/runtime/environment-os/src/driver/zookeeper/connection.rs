@@ -18,7 +18,6 @@ use crate::driver::dialer::{AddressChange, DialedConnection};
 /// longer.
 const FRAME_BYTES_MAX: usize = 64 << 20;
 
-/// The reason why a connection could not be established.
 pub(super) enum ConnectError {
     /// The server is unreachable or unhealthy.
     Unavailable(io::Error),
@@ -110,7 +109,6 @@ impl Connection {
         self.writer.flush().await
     }
 
-    /// Waits for the next frame.
     pub(super) async fn read_frame(&mut self) -> io::Result<Bytes> {
         loop {
             if let Some(frame) = self.buffered_frame()? {

@@ -11,7 +11,6 @@ const DIGEST_URI: &str = "zookeeper/zk-sasl-md5";
 /// Always 1, because each nonce is used only once.
 const NONCE_COUNT: &str = "00000001";
 
-/// The reason why authentication failed.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub(super) enum DigestError {
     /// The server rejected the credentials with this error code.
@@ -35,7 +34,6 @@ fn describe_rejection(code: i32) -> String {
     }
 }
 
-/// The server's challenge.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) struct Challenge {
     realm: Option<String>,
@@ -45,6 +43,7 @@ pub(super) struct Challenge {
 /// The client's response token, and the `rspauth` value that the server must return.
 pub(super) struct Proof {
     pub(super) token: Vec<u8>,
+    // RENAME expected expected_rspauth
     expected: String,
 }
 
@@ -120,6 +119,7 @@ impl Challenge {
 
 impl Proof {
     /// Verifies the server's final token.
+    // RENAME check verify_server_token
     pub(super) fn check(&self, token: &[u8]) -> Result<(), DigestError> {
         let text = String::from_utf8_lossy(token);
         let server_proof =
@@ -183,6 +183,7 @@ fn to_hex(bytes: &[u8]) -> String {
 mod tests {
     use super::*;
 
+    // RENAME login test_credentials
     fn login(user: &str, password: &str) -> ZookeeperCredentials {
         ZookeeperCredentials {
             user: user.to_owned(),

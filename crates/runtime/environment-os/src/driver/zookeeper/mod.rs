@@ -36,6 +36,7 @@ struct OpenSession {
 /// Passes a node's operations to its session. Different threads may execute the node's outputs out
 /// of order, so operations are buffered and sent in the order of their consecutive IDs.
 pub(super) struct ZookeeperHandle {
+    // RENAME open session
     open: Option<OpenSession>,
     next_id: u64,
     out_of_order: BTreeMap<u64, Operation>,
@@ -52,7 +53,6 @@ impl Default for ZookeeperHandle {
 }
 
 impl ZookeeperHandle {
-    /// Closes the open session, if any.
     pub(super) fn close(&mut self) {
         if let Some(open) = self.open.take() {
             let _ = open.commands.send(SessionCommand::Close);

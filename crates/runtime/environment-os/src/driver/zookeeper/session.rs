@@ -33,7 +33,6 @@ const WARNING_INTERVAL: Duration = Duration::from_secs(10);
 /// How long to wait for the server to confirm that the session is closed.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// The reason why a connection ended.
 enum ConnectionEnd {
     /// The node closed the session.
     Closed,

@@ -18,6 +18,7 @@ use crate::OsClock;
 use crate::driver::{Driver, DriverSettings, HostedNodeSpec};
 
 /// A node that forwards session state changes to a channel.
+// RENAME Client SessionObserver
 struct Client(Mutex<Sender<SessionState>>);
 
 impl Node for Client {

@@ -13,7 +13,9 @@ use tokio_rustls::client::TlsStream;
 use super::connection::ConnectError;
 use crate::text_file::read_text;
 
+// RENAME TRUSTSTORE TRUSTSTORE_SETTING
 const TRUSTSTORE: &str = "zookeeper.ssl.truststore.location";
+// RENAME KEYSTORE KEYSTORE_SETTING
 const KEYSTORE: &str = "zookeeper.ssl.keystore.location";
 
 /// Loads the files once for all connections of a session. An error names the setting and the
@@ -65,7 +67,6 @@ fn load_certificates(setting: &str, path: &Path) -> Result<Vec<CertificateDer<'s
         .map_err(|reason| describe_unusable_file(setting, path, &reason.to_string()))
 }
 
-/// Performs the TLS handshake with the server `host`.
 pub(super) async fn connect_tls(
     connector: &TlsConnector,
     host: &str,

@@ -32,6 +32,7 @@ const CLOSE_XID: i32 = 0;
 
 /// ACL permission bits.
 const ALL_PERMISSIONS: i32 = 31;
+// RENAME READ READ_PERMISSION
 const READ: i32 = 1;
 /// The watcher type that matches every watch on a path.
 const ANY_WATCHER: i32 = 3;
@@ -105,6 +106,7 @@ pub(super) fn read_connect(mut frame: Bytes) -> DecodeResult<Option<(Credentials
     Ok((timeout_ms > 0).then_some((Credentials { session, password }, timeout_ms)))
 }
 
+// RENAME ping encode_ping
 pub(super) fn ping() -> Bytes {
     encode_frame(|buffer| {
         buffer.put_i32(PING_XID);
@@ -112,7 +114,7 @@ pub(super) fn ping() -> Bytes {
     })
 }
 
-/// Encodes a SASL request.
+// RENAME sasl encode_sasl
 pub(super) fn sasl(xid: i32, token: &[u8]) -> Bytes {
     encode_frame(|buffer| {
         buffer.put_i32(xid);
@@ -121,12 +123,13 @@ pub(super) fn sasl(xid: i32, token: &[u8]) -> Bytes {
     })
 }
 
-/// Decodes the server's token, which may be empty, from the response to [`sasl`].
+/// Decodes the server's token, which may be empty, from a SASL response.
 pub(super) fn read_sasl(mut body: Bytes) -> DecodeResult<Bytes> {
     read_buffer(&mut body)
 }
 
 /// Encodes a request to close the session. It uses xid 0, which is never assigned to an operation.
+// RENAME close encode_close
 pub(super) fn close() -> Bytes {
     encode_frame(|buffer| {
         buffer.put_i32(CLOSE_XID);
@@ -134,7 +137,6 @@ pub(super) fn close() -> Bytes {
     })
 }
 
-/// Encodes an operation.
 pub(super) fn encode_request(xid: i32, operation: &Operation, access: &AclPolicy) -> Bytes {
     encode_frame(|buffer| {
         buffer.put_i32(xid);
@@ -259,6 +261,7 @@ fn put_acl_entry(buffer: &mut BytesMut, permissions: i32, scheme: &str, id: &str
     put_string(buffer, id);
 }
 
+// RENAME i32 read_i32
 fn i32(frame: &mut Bytes) -> DecodeResult<i32> {
     match frame.remaining() {
         4.. => Ok(frame.get_i32()),
@@ -266,6 +269,7 @@ fn i32(frame: &mut Bytes) -> DecodeResult<i32> {
     }
 }
 
+// RENAME i64 read_i64
 fn i64(frame: &mut Bytes) -> DecodeResult<i64> {
     match frame.remaining() {
         8.. => Ok(frame.get_i64()),
@@ -273,6 +277,7 @@ fn i64(frame: &mut Bytes) -> DecodeResult<i64> {
     }
 }
 
+// RENAME bool read_bool
 fn bool(frame: &mut Bytes) -> DecodeResult<bool> {
     match frame.remaining() {
         1.. => Ok(frame.get_u8() != 0),
@@ -312,7 +317,6 @@ fn read_stat(frame: &mut Bytes) -> DecodeResult<Stat> {
     })
 }
 
-/// A decoded frame from the server.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) enum ServerMessage {
     Pong,
@@ -365,7 +369,6 @@ fn error_from_code(code: i32) -> ZookeeperError {
     }
 }
 
-/// Decodes the response to `operation`.
 pub(super) fn decode_response(
     operation: &Operation,
     code: i32,

@@ -9,8 +9,10 @@ use types::Offset;
 use super::{CompactionFixture, OPTIONS, filled_log, latest_values, log_with_batches};
 use crate::support::{ROOT, log_path};
 
+// RENAME OUTPUT CLEANED_FILE
 const OUTPUT: &str = "00000000000000000000.log.cleaned";
 
+// RENAME begin start_cleaning
 pub(super) fn begin(fixture: &mut CompactionFixture) -> Cleaning {
     let now = fixture.now;
     let cleanable = fixture.log().cleanable(Offset::MAX, now).unwrap().unwrap();
@@ -20,12 +22,14 @@ pub(super) fn begin(fixture: &mut CompactionFixture) -> Cleaning {
         .unwrap()
 }
 
+// RENAME step run_cleaning_step
 pub(super) fn step(fixture: &mut CompactionFixture, cleaning: &Cleaning) -> CleaningProgress {
     cleaning.run().unwrap();
     let now = fixture.now;
     fixture.log().continue_cleaning(cleaning, now).unwrap()
 }
 
+// RENAME finish finish_cleaning
 pub(super) fn finish(fixture: &mut CompactionFixture, cleaning: &Cleaning) -> CleaningProgress {
     loop {
         match step(fixture, cleaning) {

@@ -12,6 +12,7 @@ use environment::{Disk, DiskUsage, Entry, File, OpenMode};
 use crate::support::MemoryDisk;
 
 #[derive(Clone, Debug)]
+// RENAME DyingDisk CrashingDisk
 pub(crate) struct DyingDisk {
     pub(crate) disk: MemoryDisk,
     changes_left: Arc<AtomicU64>,
@@ -27,6 +28,7 @@ impl DyingDisk {
     }
 
     /// Allows `changes` more modifications before failing.
+    // RENAME die_after crash_after
     pub(crate) fn die_after(&self, changes: u64) {
         self.changes_left.store(changes, Ordering::Relaxed);
     }
@@ -98,6 +100,7 @@ impl Disk for DyingDisk {
 }
 
 #[derive(Debug)]
+// RENAME DyingFile CrashingFile
 struct DyingFile {
     file: Arc<dyn File>,
     disk: DyingDisk,

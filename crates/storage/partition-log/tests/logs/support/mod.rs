@@ -19,9 +19,11 @@ use std::sync::{Arc, Mutex};
 use codec::External;
 use environment::{Disk, DiskUsage, Entropy, Entry, File, OpenMode};
 
+// RENAME PAGE PAGE_BYTES
 const PAGE: usize = 512;
 
 #[derive(Default)]
+// RENAME Content FileContent
 struct Content {
     data: Vec<u8>,
     /// The content as of the last flush.
@@ -31,10 +33,12 @@ struct Content {
 }
 
 #[derive(Default)]
+// RENAME State DiskState
 struct State {
     files: BTreeMap<PathBuf, Arc<Mutex<Content>>>,
     directories: BTreeSet<PathBuf>,
     locked: BTreeMap<PathBuf, Arc<AtomicBool>>,
+    // RENAME boot boot_id
     boot: u64,
 }
 
@@ -46,16 +50,21 @@ struct Descriptors(Arc<()>);
 #[derive(Clone, Default)]
 pub struct MemoryDisk {
     state: Arc<Mutex<State>>,
-    /// Remaining free bytes, if `limited` is set.
+    /// Remaining free bytes, if `is_space_limited` is set.
+    // RENAME space free_bytes
     space: Arc<AtomicU64>,
+    // RENAME limited is_space_limited
     limited: Arc<AtomicBool>,
+    // RENAME syncs sync_count
     syncs: Arc<AtomicU64>,
     /// Makes all files report that an earlier read has failed.
     pub has_read_failure: Arc<AtomicBool>,
     /// If this is `n > 0`, the `n`th read from now fails.
     pub reads_until_failure: Arc<AtomicU64>,
     /// Can block the flush of a directory.
+    // RENAME gate flush_gate
     pub gate: Arc<flush_gate::FlushGate>,
+    // RENAME opens open_count
     opens: Arc<AtomicU64>,
     /// Maximum number of open files, or zero for no limit.
     descriptors_max: Arc<AtomicU64>,
@@ -147,7 +156,7 @@ impl MemoryDisk {
         self.state.lock().unwrap().locked.clear();
     }
 
-    /// Returns an independent deep copy.
+    // RENAME copy deep_copy
     pub fn copy(&self) -> Self {
         let state = self.state.lock().unwrap();
         let files = state.files.iter().map(|(path, content)| {
@@ -177,6 +186,7 @@ impl MemoryDisk {
     }
 
     /// Returns the total bytes preallocated beyond the ends of all files.
+    // RENAME reserved reserved_bytes
     pub fn reserved(&self) -> u64 {
         let state = self.state.lock().unwrap();
         let preallocated = |content: &Arc<Mutex<Content>>| {
@@ -221,6 +231,7 @@ impl MemoryDisk {
         }
     }
 
+    // RENAME names file_names
     pub fn names(&self, directory: &Path) -> Vec<String> {
         self.list(directory)
             .unwrap()
@@ -409,6 +420,7 @@ impl Disk for MemoryDisk {
     }
 }
 
+// RENAME Guard LockGuard
 struct Guard(Arc<AtomicBool>);
 
 impl Drop for Guard {
@@ -544,6 +556,7 @@ impl Fixture {
         Self::on(MemoryDisk::default(), config)
     }
 
+    // RENAME on with_disk
     pub fn on(disk: MemoryDisk, config: partition_log::LogConfig) -> Self {
         let now = types::Now {
             instant: types::Instant(1),
@@ -605,7 +618,6 @@ impl Fixture {
         self.directory.as_ref().unwrap()
     }
 
-    /// Flushes the log and advances the recovery point.
     pub fn flush(&mut self) {
         if let Some(flush) = self
             .log()
