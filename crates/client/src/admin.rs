@@ -44,7 +44,6 @@ pub enum ChangeMode {
     ValidateOnly,
 }
 
-/// The metadata of a topic.
 #[derive(Clone, Debug)]
 pub struct TopicState {
     pub name: String,

@@ -14,7 +14,6 @@ use tls::rustls::ClientConfig;
 use crate::ClientError;
 use crate::connection::Connection;
 
-/// The client configuration.
 #[derive(Clone, Debug)]
 pub struct Options {
     /// Bootstrap addresses, as `host:port,host:port`.
@@ -23,8 +22,10 @@ pub struct Options {
     /// Timeout for one request, including retries.
     pub timeout: Duration,
     /// The TLS configuration, or `None` for plaintext connections.
+    // RENAME encryption tls_config
     pub encryption: Option<Arc<ClientConfig>>,
     /// The SASL credentials, or `None` to connect without authentication.
+    // RENAME login sasl_credentials
     pub login: Option<Credentials>,
 }
 
@@ -101,7 +102,6 @@ impl Cluster {
         &self.options
     }
 
-    /// Returns the request timeout.
     pub fn timeout(&self) -> Duration {
         self.options.timeout
     }

@@ -24,7 +24,6 @@ pub enum Resource {
 /// A change to one config.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum ConfigChange {
-    /// Sets a key to a value.
     Set(String, String),
     /// Removes the override of a key.
     Delete(String),

@@ -16,7 +16,6 @@ use protocol::{ApiKey, ErrorCode, Message, Request, decode_response, encode_requ
 use crate::stream::Stream;
 use crate::{ClientError, Options};
 
-/// Maximum response size in bytes.
 const RESPONSE_BYTES_MAX: usize = 512 << 20;
 
 /// An open connection that has negotiated its API versions.
@@ -221,6 +220,7 @@ impl Connection {
         Ok(())
     }
 
+    // RENAME unsupported unsupported_error
     fn unsupported(&self, api: ApiKey) -> ClientError {
         ClientError::Unsupported {
             context: api.name().to_owned(),
@@ -342,6 +342,7 @@ impl Connection {
         Ok(frame.into())
     }
 
+    // RENAME disconnected disconnected_error
     fn disconnected(&self, error: &io::Error) -> ClientError {
         ClientError::Disconnected {
             address: self.address.clone(),

@@ -13,7 +13,6 @@ pub enum ClientError {
     /// The connection could not be opened or was closed.
     #[error("the connection to {address} ended: {reason}")]
     Disconnected { address: String, reason: String },
-    /// The request timed out.
     #[error("{context}: no answer within {:.1} s", .limit.as_secs_f64())]
     TimedOut { context: String, limit: Duration },
     /// The broker responded with an error code.
@@ -29,7 +28,6 @@ pub enum ClientError {
     /// A request could not be encoded, or a response is malformed.
     #[error("{context}: {reason}")]
     Protocol { context: String, reason: String },
-    /// SASL authentication failed.
     #[error("cannot log in at {address} as {user}: {reason}")]
     AuthenticationFailed {
         address: String,
@@ -42,8 +40,8 @@ impl ClientError {
     pub fn rejected(context: impl Into<String>, code: i16, message: Option<&str>) -> Self {
         let code = ErrorCode::from_code(code).unwrap_or(ErrorCode::UnknownServerError);
         let message = match code {
-            // Replace Kafka's message, whose "this server" suggests that another broker has the
-            // topic.
+            // Replace Kafka's message: its words "this server" wrongly suggest that another broker
+            // has the topic.
             _ if is_unknown_topic(code) => Some("there is no such topic"),
             _ => message.filter(|text| !text.is_empty()),
         };
@@ -172,6 +170,7 @@ fn is_unknown_topic(code: ErrorCode) -> bool {
 }
 
 /// Formats an error code after the broker's message, if there is one.
+// RENAME describe format_error_code
 fn describe(code: ErrorCode, message: Option<&str>) -> String {
     match message {
         Some(message) => format!("{message} ({})", code.name()),

@@ -38,6 +38,7 @@ pub struct Fetcher {
     topic: String,
     positions: BTreeMap<i32, Position>,
     /// The offset to reset to after OFFSET_OUT_OF_RANGE.
+    // RENAME reset reset_to
     reset: OffsetSpec,
 }
 
@@ -66,7 +67,6 @@ impl Fetcher {
             .collect()
     }
 
-    /// Sets the fetch position of a partition.
     pub(crate) fn seek(&mut self, partition: i32, next: i64) {
         if let Some(position) = self.positions.get_mut(&partition) {
             position.next = next;
@@ -163,6 +163,7 @@ impl Fetcher {
         }
     }
 
+    // RENAME request build_request
     fn request(&self, partitions: &[i32], wait: Duration) -> FetchRequest {
         let partition = |partition: &i32| FetchPartition {
             partition: *partition,

@@ -22,6 +22,7 @@ use protocol::{ErrorCode, Message, Reader, Request};
 
 use crate::{ClientError, Cluster};
 
+// RENAME PROTOCOL ASSIGNOR_NAME
 const PROTOCOL: &str = "range";
 /// The last OffsetCommit version that identifies topics by name.
 pub(crate) const COMMIT_VERSION: i16 = 9;

@@ -14,6 +14,7 @@ use crate::group::{COMMIT_VERSION, commit_request, decode};
 use crate::{ClientError, Cluster, OffsetSpec};
 
 /// The last OffsetFetch version that identifies topics by name.
+// RENAME FETCH_VERSION OFFSET_FETCH_VERSION
 const FETCH_VERSION: i16 = 9;
 
 /// One entry of a ListGroups response.

@@ -101,7 +101,7 @@ impl FailureTolerance {
         })
     }
 
-    /// Formats the numbers as one line.
+    /// Formats the tolerated failure counts as one line.
     pub fn summary(self) -> String {
         let format_count = |count: Option<usize>| match count {
             None => "unavailable".to_owned(),

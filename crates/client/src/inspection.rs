@@ -142,6 +142,7 @@ impl Connection {
 
 /// Returns `Err` for an error that leaves the connection unusable, and wraps any other result in
 /// `Ok`.
+// RENAME lift_connection_error propagate_connection_error
 fn lift_connection_error<T>(
     result: Result<T, ClientError>,
 ) -> Result<Result<T, ClientError>, ClientError> {

@@ -51,6 +51,7 @@ impl Loss {
     }
 
     /// Returns the number of discarded offsets that were known to be committed.
+    // RENAME committed committed_count
     pub fn committed(&self) -> i64 {
         let end = self.committed_below.min(self.last_offset.saturating_add(1));
         end.saturating_sub(self.first_offset).max(0)

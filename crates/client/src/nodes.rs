@@ -70,7 +70,6 @@ impl Cluster {
         Ok(members)
     }
 
-    /// Removes the registration of a broker.
     pub fn unregister(&mut self, broker_id: i32) -> Result<(), ClientError> {
         let response = self.call_any(&UnregisterBrokerRequest { broker_id }, i16::MAX)?;
         check_error_code(

@@ -21,7 +21,6 @@ use crate::{ClientError, Cluster, PartitionState, TopicState};
 /// Maximum number of partitions per DescribeTopicPartitions response.
 const PAGE_PARTITIONS: i32 = 2000;
 
-/// A topic name and partition index.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct PartitionName {
     pub topic: String,
@@ -53,7 +52,6 @@ pub struct Reassignment {
     pub removing: Vec<i32>,
 }
 
-/// The result of an operation for each partition.
 pub type PartitionResults = BTreeMap<PartitionName, Result<(), ClientError>>;
 
 impl Cluster {
@@ -247,6 +245,7 @@ impl Cluster {
     }
 }
 
+// RENAME by_topic group_by_topic
 fn by_topic(partitions: &BTreeSet<PartitionName>) -> BTreeMap<&str, Vec<i32>> {
     let mut topics: BTreeMap<&str, Vec<i32>> = BTreeMap::new();
     for partition in partitions {

@@ -22,8 +22,11 @@ use crate::nodes::{StoredReplica, find_stored_replica};
 use crate::{Broker, ClientError, Cluster, PartitionName};
 
 /// The config resource type for topics.
+// RENAME TOPIC TOPIC_RESOURCE_TYPE
 pub(crate) const TOPIC: i8 = 2;
+// RENAME LATEST LATEST_TIMESTAMP
 const LATEST: i64 = -1;
+// RENAME EARLIEST EARLIEST_TIMESTAMP
 const EARLIEST: i64 = -2;
 const MAX_TIMESTAMP: i64 = -3;
 /// The last Fetch version that identifies topics by name, and the first with diverging epochs.
@@ -31,11 +34,10 @@ const FETCH_VERSION: i16 = 12;
 /// Maximum number of leader epochs to query.
 const EPOCHS_MAX: usize = 64;
 
-/// A leader epoch and its end offset.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct EpochEnd {
     pub epoch: i32,
-    /// Exclusive.
+    /// The offset after the last record of the epoch.
     pub end: i64,
 }
 
@@ -91,7 +93,7 @@ impl Cluster {
             high_watermark,
             epochs,
         } = probe.query_epochs(epoch_max).unwrap_or_default();
-        // Only Highwater brokers record losses.
+        // Only Highwater brokers keep a history of the records that truncations discarded.
         let losses = probe.query_losses().unwrap_or_default();
         Ok(Some(ReplicaLog {
             start,
@@ -109,6 +111,7 @@ impl Cluster {
 }
 
 /// Returns whether the error means that the broker has no such replica.
+// RENAME is_absent is_replica_absent
 fn is_absent(error: &ClientError) -> bool {
     matches!(
         error.code(),

@@ -1,7 +1,7 @@
 //! Queries a broker for replica and listener problems that the cluster metadata does not show.
 //!
-//! A Highwater broker returns these problems from DescribeConfigs when the request names [`KEY`] or
-//! [`LISTENER_KEY`]. Kafka and older releases omit the unknown key.
+//! A Highwater broker returns these problems from DescribeConfigs when the request names
+//! [`REPLICA_KEY`] or [`LISTENER_KEY`]. Kafka and older releases omit the unknown key.
 
 use protocol::ErrorCode;
 use protocol::messages::describe_configs::{DescribeConfigsRequest, DescribeConfigsResource};
@@ -11,11 +11,12 @@ use crate::connection::Connection;
 use crate::probe::TOPIC;
 use crate::{ClientError, PartitionName};
 
+// RENAME KEY REPLICA_KEY
 const KEY: &str = "highwater.replica.problems";
 const LISTENER_KEY: &str = "highwater.listener.problems";
+// RENAME BROKER BROKER_RESOURCE_TYPE
 const BROKER: i8 = 4;
 
-/// One problem of one replica.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ReplicaProblem {
     pub partition: PartitionName,

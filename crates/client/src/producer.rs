@@ -59,6 +59,7 @@ pub struct Producer<'c> {
     cluster: &'c mut Cluster,
     topic: String,
     options: ProducerOptions,
+    // RENAME identity id_and_epoch
     identity: Option<(ProducerId, ProducerEpoch)>,
     open_batches: Vec<BatchBuilder>,
     next_sequence: Vec<i32>,
@@ -100,7 +101,6 @@ impl<'c> Producer<'c> {
         self.delivered
     }
 
-    /// Returns the topic's partition count.
     pub fn partitions(&self) -> usize {
         self.open_batches.len()
     }
@@ -225,6 +225,7 @@ impl<'c> Producer<'c> {
         self.delivered.bytes += sent.batch.len() as u64;
     }
 
+    // RENAME request build_request
     fn request(&self, sent: &PendingBatch) -> ProduceRequest {
         let timeout = self.cluster.timeout().as_millis();
         ProduceRequest {

@@ -16,9 +16,9 @@ const ONGOING: &str = "Ongoing";
 /// The `read_committed` isolation level.
 const READ_COMMITTED: i8 = 1;
 /// The ListOffsets timestamp that selects the latest offset.
+// RENAME LATEST LATEST_TIMESTAMP
 const LATEST: i64 = -1;
 
-/// The state of a transactional ID.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct TransactionState {
     pub id: String,

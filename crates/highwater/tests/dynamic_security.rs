@@ -19,6 +19,7 @@ fn node_key(ca: &Ca) -> String {
 }
 
 /// Writes a file into the node's directory, and returns its path.
+// RENAME write write_file
 fn write(node: &Node, name: &str, content: &str) -> String {
     let path = node.path(name);
     fs::write(&path, content).expect("written");

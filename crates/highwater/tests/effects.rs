@@ -95,8 +95,11 @@ fn read_frame(stream: &mut TcpStream) -> std::io::Result<Vec<u8>> {
 }
 
 /// Acts as a ZooKeeper server on which only setting `/brokers/seqid` succeeds.
+// RENAME serve serve_fake_zookeeper
 fn serve(mut stream: TcpStream) -> std::io::Result<()> {
+    // RENAME MULTI MULTI_OPCODE
     const MULTI: i32 = 14;
+    // RENAME SET SET_DATA_OPCODE
     const SET: i32 = 5;
     const NO_NODE: i32 = -101;
     let number = |frame: &[u8], at: usize| {
@@ -165,7 +168,6 @@ fn generated_broker_id_is_above_reserved_range() {
     }
 }
 
-/// A CA certificate.
 const CA_CERTIFICATE: &str = "\
 -----BEGIN CERTIFICATE-----
 MIIBfzCCASWgAwIBAgIUVV3gKJmfRkVHy1rOK9krN08QEJ0wCgYIKoZIzj0EAwIw

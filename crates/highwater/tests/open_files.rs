@@ -93,6 +93,7 @@ fn fetch_request(partitions: &BTreeSet<i32>) -> FetchRequest {
 }
 
 /// Writes one batch to every partition, and returns the bytes of its record.
+// RENAME write_to_all write_to_all_partitions
 fn write_to_all(node: &Node, value_bytes: usize) -> Vec<u8> {
     let mut builder = BatchBuilder::new(Offset::ZERO);
     builder.append(Timestamp::NONE, None, Some(&vec![7; value_bytes]), &[]);

@@ -97,6 +97,7 @@ impl Fixture {
 }
 
 /// A bad input, with the expected exit code and message fragments.
+// RENAME Case BadInputCase
 struct Case {
     name: &'static str,
     prepare: fn(&mut Fixture),

@@ -33,7 +33,7 @@ impl ChildGuard {
         Self(command.spawn().expect("a process"))
     }
 
-    /// Sends SIGHUP and waits for the process to exit.
+    // RENAME hang_up stop_with_sighup
     fn hang_up(mut self) -> ExitStatus {
         let pid = Pid::from_child(&self.0);
         kill_process(pid, Signal::HUP).expect("it runs");

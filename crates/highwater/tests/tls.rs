@@ -192,7 +192,8 @@ fn issue_certificate(ca: &Ca, adjust: impl FnOnce(&mut CertificateParams)) -> St
     format!("{}{}", key.serialize_pem(), certificate.pem())
 }
 
-/// Writes a file atomically, and returns its path.
+/// Returns the path of the written file.
+// RENAME write write_atomically
 fn write(dir: &Path, name: &str, text: &str) -> String {
     let (temporary, path) = (dir.join("temporary"), dir.join(name));
     fs::write(&temporary, text).expect("written");
@@ -367,6 +368,7 @@ impl Cluster {
         self.set(&settings)
     }
 
+    // RENAME set set_broker_config
     fn set(&self, settings: &[String]) -> Result<(), String> {
         let mut command = vec!["config", "set", "broker", "1"];
         command.extend(settings.iter().map(String::as_str));

@@ -12,7 +12,8 @@ use crate::counter;
 const EXACT_MICROS: u64 = 16;
 /// Number of buckets per power of two for longer durations.
 const BUCKETS_PER_DOUBLING: u64 = 4;
-/// Covers 2^32 microseconds, which is more than an hour.
+/// Enough buckets for 2^32 microseconds, which is more than an hour.
+// RENAME BUCKETS BUCKET_COUNT
 const BUCKETS: usize = 128;
 
 /// A histogram of durations. Recording a sample neither allocates nor locks.
@@ -62,7 +63,6 @@ impl DurationHistogram {
 }
 
 impl HistogramSnapshot {
-    /// Returns the number of samples.
     #[must_use]
     pub fn count(&self) -> u64 {
         self.0.iter().sum()

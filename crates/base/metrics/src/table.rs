@@ -15,7 +15,6 @@ pub enum Kind {
     Gauge,
 }
 
-/// The definition of a metric.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Metric {
     pub name: &'static str,

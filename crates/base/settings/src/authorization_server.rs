@@ -19,6 +19,7 @@ const CLIENT_ID: &str = "sasl.oauthbearer.client.credentials.client.id";
 const CLIENT_SECRET: &str = "sasl.oauthbearer.client.credentials.client.secret";
 const SCOPE: &str = "sasl.oauthbearer.scope";
 const URL_ENCODE: &str = "sasl.oauthbearer.header.urlencode";
+// RENAME RETRIEVER RETRIEVER_KEY
 const RETRIEVER: &str = "sasl.oauthbearer.jwt.retriever.class";
 /// Kafka's built-in classes whose behavior Highwater implements.
 const RETRIEVER_CLASSES: [&str; 2] = [
@@ -50,6 +51,7 @@ pub struct TokenEndpoint {
     /// The scope to request, if the server requires one.
     pub scope: Option<String>,
     /// `sasl.oauthbearer.header.urlencode`.
+    // RENAME encodes_credentials url_encode_credentials
     pub encodes_credentials: bool,
     /// `sasl.login.connect.timeout.ms`.
     pub connect_timeout: Option<Duration>,

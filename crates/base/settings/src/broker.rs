@@ -42,9 +42,7 @@ pub struct BrokerConfig {
     pub node_id: BrokerId,
     /// Whether the file sets the node ID. If not, the ID stored in a log directory is used.
     pub node_id_is_set: bool,
-    /// `process.roles`.
     pub roles: Roles,
-    /// `broker.rack`.
     pub rack: Option<String>,
     /// `listeners`, including the controller listeners.
     pub listeners: Vec<Listener>,
@@ -54,10 +52,9 @@ pub struct BrokerConfig {
     pub sasl: BTreeMap<String, SaslConfig>,
     /// `advertised.listeners` without the controller listeners. Hosts are never empty.
     pub advertised_listeners: Vec<Listener>,
-    /// The advertised controller listeners. Empty if the only controller is in this process and has
-    /// no listener.
+    /// The advertised controller listeners. Empty for a single-node cluster whose controller has no
+    /// listener.
     pub advertised_controller_listeners: Vec<Listener>,
-    /// `controller.listener.names`.
     pub controller_listener_names: Vec<String>,
     pub inter_broker_listener_name: String,
     pub log_dirs: Vec<PathBuf>,
@@ -66,15 +63,10 @@ pub struct BrokerConfig {
     pub authorizer: Option<AuthorizerConfig>,
     /// `None` if delegation tokens are disabled.
     pub delegation_tokens: Option<DelegationTokensConfig>,
-    /// `broker.heartbeat.interval.ms`.
     pub heartbeat_interval: Duration,
-    /// `broker.session.timeout.ms`.
     pub session_timeout: Duration,
-    /// `initial.broker.registration.timeout.ms`.
     pub initial_registration_timeout: Duration,
-    /// `controlled.shutdown.enable`.
     pub controlled_shutdown_enable: bool,
-    /// `request.timeout.ms`.
     pub request_timeout: Duration,
     /// `highwater.fence.on.refused`.
     pub fence_on_refused: bool,
@@ -98,21 +90,13 @@ pub struct BrokerConfig {
 pub struct QuorumConfig {
     /// All controllers; never empty. In ZooKeeper mode, this node only.
     pub voters: Vec<Voter>,
-    /// `controller.quorum.election.timeout.ms`.
     pub election_timeout: Duration,
-    /// `controller.quorum.election.backoff.max.ms`.
     pub election_backoff_max: Duration,
-    /// `controller.quorum.fetch.timeout.ms`.
     pub fetch_timeout: Duration,
-    /// `controller.quorum.fetch.max.bytes`.
     pub fetch_bytes_max: i32,
-    /// `controller.quorum.fetch.snapshot.max.bytes`.
     pub fetch_snapshot_bytes_max: i32,
-    /// `controller.quorum.retry.backoff.ms`.
     pub retry_backoff: Duration,
-    /// `metadata.log.segment.bytes`.
     pub segment_bytes: u32,
-    /// `metadata.log.segment.ms`.
     pub segment_ms: i64,
     /// `metadata.log.max.record.bytes.between.snapshots`.
     pub record_bytes_between_snapshots_max: u64,
@@ -127,9 +111,7 @@ pub struct NetworkConfig {
     pub send_buffer_bytes: Option<u32>,
     /// `socket.receive.buffer.bytes`, or `None` for the OS default.
     pub receive_buffer_bytes: Option<u32>,
-    /// `socket.listen.backlog.size`.
     pub listen_backlog: u32,
-    /// `socket.request.max.bytes`.
     pub request_bytes_max: u32,
     /// Memory limit for in-flight requests: `queued.max.request.bytes`. The default is four times
     /// the maximum request size, capped at 256 MiB, but always enough for one request.
@@ -140,15 +122,12 @@ pub struct NetworkConfig {
     pub unauthenticated_request_bytes_max: u32,
     /// `connection.failed.authentication.delay.ms`.
     pub failed_authentication_delay: Duration,
-    /// `max.connections`.
     pub connections_max: u32,
-    /// `max.connections.per.ip`.
     pub connections_per_ip_max: u32,
     /// `max.connection.creation.rate`, in connections per second.
     pub connection_rate_max: u32,
     /// `socket.connection.setup.timeout.ms`.
     pub connect_timeout: Duration,
-    /// `fetch.max.bytes`.
     pub fetch_bytes_max: u32,
     /// `max.incremental.fetch.session.cache.slots`.
     pub fetch_sessions_max: u32,
@@ -159,15 +138,11 @@ pub struct NetworkConfig {
 /// Log settings that topics cannot override.
 #[derive(Clone, PartialEq, Debug)]
 pub struct LogConfig {
-    /// `log.retention.check.interval.ms`.
     pub retention_check_interval: Duration,
-    /// `log.initial.task.delay.ms`.
     pub initial_task_delay: Duration,
     /// `log.flush.scheduler.interval.ms`, or `None` at its default of `i64::MAX`.
     pub flush_scheduler_interval: Option<Duration>,
-    /// `log.dir.failure.timeout.ms`.
     pub directory_failure_timeout: Duration,
-    /// `producer.id.expiration.ms`.
     pub producer_id_expiration_ms: i64,
     /// `highwater.flush.parallelism`.
     pub flush_parallelism: u32,
@@ -194,28 +169,20 @@ pub struct ReplicaConfig {
     pub auto_create_topics: bool,
     /// `delete.topic.enable`.
     pub delete_topics: bool,
-    /// `auto.leader.rebalance.enable`.
     pub auto_leader_rebalance: bool,
     /// `leader.imbalance.check.interval.seconds`.
     pub leader_imbalance_check_interval: Duration,
     /// `unclean.leader.election.interval.ms`.
     pub unclean_election_interval: Duration,
-    /// `replica.lag.time.max.ms`.
     pub lag_time_max: Duration,
     /// Maximum time for which a lagging follower may delay commits, provided that the ISR would
     /// still have `min.insync.replicas` members after removing it.
     pub commit_delay_max: Duration,
-    /// `replica.fetch.max.bytes`.
     pub fetch_bytes_max: u32,
-    /// `replica.fetch.min.bytes`.
     pub fetch_bytes_min: u32,
-    /// `replica.fetch.wait.max.ms`.
     pub fetch_wait_max: Duration,
-    /// `replica.fetch.response.max.bytes`.
     pub fetch_response_bytes_max: u32,
-    /// `replica.fetch.backoff.ms`.
     pub fetch_backoff: Duration,
-    /// `replica.high.watermark.checkpoint.interval.ms`.
     pub high_watermark_checkpoint_interval: Duration,
     /// Whether `replica.selector.class` directs consumers to a replica in their rack (KIP-392).
     pub reads_by_rack: bool,
@@ -232,11 +199,8 @@ pub struct ReplicaConfig {
 /// Settings of the group coordinator.
 #[derive(Clone, PartialEq, Debug)]
 pub struct GroupConfig {
-    /// `group.initial.rebalance.delay.ms`.
     pub initial_rebalance_delay: Duration,
-    /// `group.min.session.timeout.ms`.
     pub session_timeout_min: Duration,
-    /// `group.max.session.timeout.ms`.
     pub session_timeout_max: Duration,
     /// `group.max.size`.
     pub members_max: u32,
@@ -245,21 +209,15 @@ pub struct GroupConfig {
 /// Settings of committed offsets and the offsets topic.
 #[derive(Clone, PartialEq, Debug)]
 pub struct OffsetsConfig {
-    /// `offset.metadata.max.bytes`.
     pub metadata_bytes_max: u32,
-    /// `offsets.commit.timeout.ms`.
     pub commit_timeout: Duration,
     /// `offsets.load.buffer.size`.
     pub load_buffer_bytes: u32,
     /// `offsets.retention.minutes`, in milliseconds.
     pub retention_ms: i64,
-    /// `offsets.retention.check.interval.ms`.
     pub retention_check_interval: Duration,
-    /// `offsets.topic.num.partitions`.
     pub topic_partitions: i32,
-    /// `offsets.topic.replication.factor`.
     pub topic_replication_factor: i16,
-    /// `offsets.topic.segment.bytes`.
     pub topic_segment_bytes: u32,
     /// `offsets.topic.compression.codec`, as the codec ID used in record batches.
     pub topic_compression_codec: u8,
@@ -513,6 +471,7 @@ fn require_controller_listener(
 }
 
 /// Returns the node ID and whether the file sets it.
+// RENAME node_id read_node_id
 fn node_id(read: &SettingsReader<'_, '_>, errors: &mut Vec<ConfigError>) -> (BrokerId, bool) {
     let number = |key| {
         read.static_text(key)
@@ -535,6 +494,7 @@ fn node_id(read: &SettingsReader<'_, '_>, errors: &mut Vec<ConfigError>) -> (Bro
     (BrokerId(configured_id.unwrap_or(1)), is_set)
 }
 
+// RENAME log_dirs read_log_dirs
 fn log_dirs(read: &SettingsReader<'_, '_>, errors: &mut Vec<ConfigError>) -> Vec<PathBuf> {
     let key = if read.static_text("log.dirs").is_some() {
         "log.dirs"
@@ -564,6 +524,7 @@ fn log_dirs(read: &SettingsReader<'_, '_>, errors: &mut Vec<ConfigError>) -> Vec
     directories
 }
 
+// RENAME metrics_listener read_metrics_listener
 fn metrics_listener(
     read: &SettingsReader<'_, '_>,
     errors: &mut Vec<ConfigError>,

@@ -14,6 +14,7 @@ fn password_encoder_warnings(read: &SettingsReader<'_, '_>) -> Vec<Warning> {
         .collect()
 }
 
+// RENAME check check_consistency
 pub(crate) fn check(
     config: &BrokerConfig,
     read: &SettingsReader<'_, '_>,

@@ -11,9 +11,12 @@ use crate::quorum::Roles;
 use crate::read::SettingsReader;
 use crate::table::broker_setting;
 
+// RENAME HEARTBEAT HEARTBEAT_KEY
 const HEARTBEAT: &str = "broker.heartbeat.interval.ms";
+// RENAME SESSION SESSION_KEY
 const SESSION: &str = "broker.session.timeout.ms";
 const FETCH_WAIT: &str = "replica.fetch.wait.max.ms";
+// RENAME LAG LAG_TIME_KEY
 const LAG: &str = "replica.lag.time.max.ms";
 /// Ratio of the default session timeout to the default heartbeat interval.
 const HEARTBEATS_PER_SESSION: u32 = 6;

@@ -13,7 +13,6 @@ use crate::topic::TopicSources;
 /// The source of a value, in order of precedence.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Source {
-    /// A topic override.
     Topic,
     /// A dynamic setting of this broker.
     DynamicBroker,
@@ -21,7 +20,6 @@ pub enum Source {
     DynamicDefault,
     /// The broker's properties file.
     Static,
-    /// The built-in default.
     Default,
 }
 
@@ -234,8 +232,8 @@ fn build_description(
     }
 }
 
-/// Returns every configured value of a broker setting and its synonyms, in order of precedence. A
-/// synonym's default is omitted if it would come first in the list.
+/// Returns every configured value of a broker setting and its synonyms, in order of precedence. The
+/// default of a synonym is listed only after another value.
 fn broker_synonyms<'a>(
     name: &str,
     node: Lookup<'_, 'a>,
@@ -305,6 +303,7 @@ mod tests {
         ("log.cleaner.min.cleanable.ratio", ".50"),
     ];
 
+    // RENAME dynamic dynamic_value
     fn dynamic(key: &str) -> Option<&'static str> {
         DYNAMIC_SETTINGS
             .into_iter()

@@ -19,6 +19,7 @@ pub struct Difference {
 
 /// Returns the properties that differ from Highwater's defaults, excluding ignored and unknown
 /// keys.
+// RENAME from_defaults non_default_settings
 pub fn from_defaults(properties: &Properties) -> Vec<Difference> {
     let difference = |(key, value): (&str, &str)| {
         let setting = broker_setting(key).or_else(|| listener_setting(key))?;
@@ -36,6 +37,7 @@ pub fn from_defaults(properties: &Properties) -> Vec<Difference> {
 }
 
 /// Returns the defaults in effect on this node that differ from Kafka's.
+// RENAME from_kafka non_kafka_defaults
 pub fn from_kafka(config: &BrokerConfig) -> Vec<Difference> {
     let difference = |setting: &'static Setting| {
         let default = setting.kafka_default?;
@@ -109,7 +111,7 @@ mod tests {
             listed("broker.id=1\nzookeeper.connect=zk").contains("zookeeper.session.timeout.ms")
         );
         assert!(!listed("replica.lag.time.max.ms=20000").contains("replica.lag"));
-        // A fetch wait above Highwater's default lag time makes Kafka's default apply.
+        // If the fetch wait exceeds Highwater's default lag time, Kafka's default lag time applies.
         assert!(!listed("replica.fetch.wait.max.ms=20000").contains("replica.lag"));
     }
 }

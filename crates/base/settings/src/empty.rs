@@ -11,10 +11,12 @@ use crate::setting::list;
 
 const ZOOKEEPER: &str = "zookeeper.connect";
 const ROLES: &str = "process.roles";
+// RENAME CONTROLLERS CONTROLLER_NAMES
 const CONTROLLERS: &str = "controller.listener.names";
 const VOTERS: &str = "controller.quorum.voters";
 const BOOTSTRAP: &str = "controller.quorum.bootstrap.servers";
 
+// RENAME check check_empty_values
 pub(crate) fn check(read: &SettingsReader<'_, '_>, errors: &mut Vec<ConfigError>) {
     let has_entry = |key| {
         read.static_text(key)

@@ -162,7 +162,8 @@ impl JaasFile {
         let text = text.replace("\r\n", "\n").replace('\r', "\n");
         let mut tokens = Tokens(text.chars().peekable());
         let sections = tokens.sections().map_err(|reason| {
-            // Exclude the last character read: a line break there would give the next line.
+            // Ignore the last character read. If it is a line break, the line number would be too
+            // high.
             let read = text.chars().count() - tokens.0.count();
             let before = text.chars().take(read.saturating_sub(1));
             let line = before.filter(|character| *character == '\n').count() + 1;
@@ -189,6 +190,7 @@ enum Token {
 struct Tokens<'a>(Peekable<Chars<'a>>);
 
 impl Tokens<'_> {
+    // RENAME sections parse_sections
     fn sections(&mut self) -> Result<BTreeMap<String, Vec<LoginModule>>, String> {
         let mut sections = BTreeMap::new();
         loop {
@@ -220,6 +222,7 @@ impl Tokens<'_> {
     }
 
     /// Parses the rest of a login module, up to and including its semicolon.
+    // RENAME module parse_module
     fn module(&mut self, class: String) -> Result<LoginModule, String> {
         let flags = ["required", "requisite", "sufficient", "optional"];
         match self.next()? {
@@ -301,6 +304,7 @@ impl Tokens<'_> {
         Err("A comment has no end".to_owned())
     }
 
+    // RENAME quoted read_quoted
     fn quoted(&mut self, quote: char) -> Result<Token, String> {
         let mut text = String::new();
         loop {

@@ -210,6 +210,7 @@ struct UsedListener {
 impl SecurityUsage {
     /// Skips invalid listeners, which are reported when the settings are checked.
     fn for_server(properties: &Properties) -> Self {
+        // RENAME MAP MAP_KEY
         const MAP: &str = "listener.security.protocol.map";
         let map = non_empty_value(properties, MAP).or_else(|| broker_setting(MAP)?.default);
         let keys = [

@@ -15,6 +15,7 @@ const PREFIX: &str = "listener.name.";
 ///
 /// Most cause only a warning, because nodes with different listeners often share a file. It is an
 /// error if ignoring the setting would make the node accept certificates that it should reject.
+// RENAME check check_listener_prefixes
 pub(crate) fn check(
     config: &BrokerConfig,
     read: &SettingsReader<'_, '_>,
@@ -85,7 +86,7 @@ mod tests {
     use crate::{BrokerConfig, ConfigReport, Properties};
 
     const CRL: &str = "highwater.ssl.crl.location";
-    /// The part of a file that brokers and controllers share.
+    // RENAME SHARED SHARED_PROPERTIES
     const SHARED: &str = "node.id=1\n\
                           controller.listener.names=CONTROLLER\n\
                           inter.broker.listener.name=INSIDE\n\
@@ -96,6 +97,7 @@ mod tests {
     const CONTROLLER: &str =
         "process.roles=controller\ncontroller.quorum.voters=1@a:3\nlisteners=CONTROLLER://:3";
 
+    // RENAME check check_with_key
     fn check(node: &str, key: &str) -> ConfigReport {
         let text = format!("{SHARED}{node}\nlistener.name.{key}=required");
         BrokerConfig::check(&Properties::parse(&text).expect("properties"), "box")

@@ -46,6 +46,7 @@ impl<'r, 'l, 'a> ListenerReader<'r, 'l, 'a> {
     }
 
     /// Like [`Self::text`], but keeps empty values.
+    // RENAME raw raw_value
     pub(crate) fn raw(&self, key: &str) -> Option<&str> {
         let lookup = |key: &str| {
             let dynamic = (self.read.dynamic)(key);

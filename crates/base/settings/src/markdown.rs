@@ -101,6 +101,7 @@ pub fn markdown() -> String {
 }
 
 /// Returns whether the setting is public and supported, and so gets its own row.
+// RENAME is_shown has_own_row
 fn is_shown(setting: &Setting) -> bool {
     !setting.internal && setting.treatment == Treatment::Supported
 }

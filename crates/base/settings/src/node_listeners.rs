@@ -97,7 +97,7 @@ pub(crate) fn node_listeners(
         .remedy("Add one, such as PLAINTEXT://:9092"));
     }
     let inter_broker_name = inter_broker_name(read, roles, &advertised)?;
-    // Without a controller listener this is a single-node cluster, which talks to itself in memory.
+    // A single-node cluster needs no controller listener: it reaches its controller in memory.
     let is_single_node = controller_names.is_empty()
         && roles.broker
         && roles.controller
@@ -147,6 +147,7 @@ struct ListenersInUse<'a> {
     listeners: &'a [Listener],
     controller: Option<&'a str>,
     inter_broker: &'a str,
+    // RENAME map protocol_map_text
     map: &'a str,
 }
 

@@ -136,6 +136,7 @@ fn parse_unicode_escape(rest: &mut impl Iterator<Item = char>) -> Result<char, &
 mod tests {
     use super::*;
 
+    // RENAME parsed parse_entries
     fn parsed(text: &str) -> Vec<(String, String)> {
         let properties = Properties::parse(text).expect("well formed");
         properties

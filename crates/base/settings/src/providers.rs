@@ -10,6 +10,7 @@ use crate::properties::Properties;
 use crate::setting::list;
 
 const PROVIDERS: &str = "config.providers";
+// RENAME PACKAGE PROVIDER_PACKAGE
 const PACKAGE: &str = "org.apache.kafka.common.config.provider.";
 const STRIMZI_ENVIRONMENT: &str = "io.strimzi.kafka.EnvVarConfigProvider";
 /// The prefix of Strimzi's providers for Secrets and ConfigMaps.
@@ -28,7 +29,6 @@ pub trait HostEnvironment {
         Err("there is no such file".to_owned())
     }
 
-    /// Returns the value of an environment variable.
     fn variable(&self, name: &str) -> Option<String>;
 }
 
@@ -49,6 +49,7 @@ enum Kind {
 struct Provider {
     kind: Kind,
     /// `param.allowed.paths`, or `None` if all paths are allowed.
+    // RENAME allowed permitted_paths
     allowed: Option<Vec<PathBuf>>,
 }
 
@@ -262,6 +263,7 @@ mod tests {
                            config.providers.dir.class=org.apache.kafka.common.config.provider.DirectoryConfigProvider\n\
                            config.providers.env.class=org.apache.kafka.common.config.provider.EnvVarConfigProvider\n";
 
+    // RENAME resolved resolve_text
     fn resolved(text: &str) -> Result<Properties, Vec<String>> {
         let properties = Properties::parse(text).expect("properties");
         resolve(&properties, &FakeHost)

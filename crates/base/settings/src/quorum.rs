@@ -22,7 +22,6 @@ pub struct Voter {
     /// The node ID. Negative for an entry of `controller.quorum.bootstrap.servers`, whose ID is
     /// unknown.
     pub id: BrokerId,
-    /// Host of the controller listener.
     pub host: String,
     pub port: u16,
 }

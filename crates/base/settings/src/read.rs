@@ -81,6 +81,7 @@ impl SettingsReader<'_, '_> {
 }
 
 /// The range to which an integer setting is clamped.
+// RENAME Bound ClampRange
 pub(crate) trait Bound {
     const LEAST: Self;
     const MOST: Self;

@@ -17,6 +17,7 @@ use crate::tokens::{self, TokenConfig};
 
 const MECHANISMS: &str = "sasl.enabled.mechanisms";
 const JAAS: &str = "sasl.jaas.config";
+// RENAME HANDLER SERVER_HANDLER
 const HANDLER: &str = "sasl.server.callback.handler.class";
 /// Kafka's built-in class that validates signed tokens, under its current and its former name.
 const TOKEN_HANDLERS: [&str; 2] = [
@@ -29,6 +30,7 @@ const LOGIN_HANDLERS: [&str; 2] = [
     "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginCallbackHandler",
     "org.apache.kafka.common.security.oauthbearer.secured.OAuthBearerLoginCallbackHandler",
 ];
+// RENAME REAUTHENTICATION MAX_REAUTH_KEY
 const REAUTHENTICATION: &str = "connections.max.reauth.ms";
 
 /// How a node uses a SASL listener name.
@@ -123,7 +125,7 @@ pub(crate) fn read_listener(
         let error = ConfigError::new(key, Some(client.mechanism.name()), reason);
         errors.push(error.remedy(format!("Add it to {MECHANISMS}")));
     }
-    // Credentials are optional on a controller listener that this node does not connect to.
+    // Credentials are optional for a controller listener that this node does not connect to.
     let accepted = || reader.credentials(uses.node_mechanism_key?, &mut Vec::new());
     config.node_user = config
         .client_credentials
@@ -198,6 +200,7 @@ impl SaslReader<'_, '_, '_> {
 
     /// Returns the key and login module for `mechanism`, or `None` if the module is missing or
     /// invalid.
+    // RENAME module read_module
     fn module(
         &self,
         mechanism: Mechanism,
@@ -266,6 +269,7 @@ impl SaslReader<'_, '_, '_> {
 
     /// Reads the credentials with which this node authenticates. `key` is the setting that selects
     /// the mechanism.
+    // RENAME credentials read_credentials
     fn credentials(
         &self,
         key: &str,

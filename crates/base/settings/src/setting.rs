@@ -8,13 +8,9 @@ use crate::error::ConfigError;
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Kind {
     Boolean,
-    /// A 32-bit integer.
     Int,
-    /// A 16-bit integer.
     Short,
-    /// A 64-bit integer.
     Long,
-    /// A floating-point number.
     Double,
     Text,
     /// A comma-separated list.
@@ -88,7 +84,6 @@ pub enum Check {
     HostLimits,
 }
 
-/// The definition of a setting.
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub struct Setting {
     pub name: &'static str,
@@ -426,6 +421,7 @@ pub(crate) fn list(value: &str) -> impl Iterator<Item = &str> {
 }
 
 /// Formats a number like Java's `Double.toString`.
+// RENAME java_double format_java_double
 fn java_double(number: f64) -> String {
     let has_exponent = number != 0.0 && !(1e-3..1e7).contains(&number.abs());
     match has_exponent && number.is_finite() {
@@ -444,6 +440,7 @@ fn is_boolean(value: &str) -> bool {
 }
 
 /// Parses `host:limit`. It splits at the last colon, because an IPv6 address contains colons.
+// RENAME host_limit parse_host_limit
 pub(crate) fn host_limit(entry: &str) -> Option<(&str, u32)> {
     let (host, limit) = entry.rsplit_once(':')?;
     let limit = limit.trim().parse::<i32>().ok()?;
@@ -451,6 +448,7 @@ pub(crate) fn host_limit(entry: &str) -> Option<(&str, u32)> {
     (!host.is_empty()).then_some((host, u32::try_from(limit).ok()?))
 }
 
+// RENAME is_replica is_throttled_replica
 fn is_replica(entry: &str) -> bool {
     let number = |text: &str| text.parse::<u32>().is_ok();
     entry

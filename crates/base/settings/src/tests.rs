@@ -25,6 +25,7 @@ fn expect_errors(text: &str) -> String {
         .join("\n")
 }
 
+// RENAME COMBINED COMBINED_NODE_FILE
 const COMBINED: &str = "process.roles=broker,controller\n\
      node.id=7\n\
      controller.quorum.bootstrap.servers=localhost:9093\n\

@@ -15,13 +15,17 @@ const KEY_STORE: &str = "ssl.keystore.location";
 const KEY: &str = "ssl.keystore.key";
 const CHAIN: &str = "ssl.keystore.certificate.chain";
 const TRUST_STORE: &str = "ssl.truststore.location";
+// RENAME TRUSTED TRUST_CERTIFICATES
 const TRUSTED: &str = "ssl.truststore.certificates";
 const CLIENT_AUTH: &str = "ssl.client.auth";
 const KEY_STORE_TYPE: &str = "ssl.keystore.type";
 const TRUST_STORE_TYPE: &str = "ssl.truststore.type";
 /// Supported store types. As in Java, the actual format is detected from the content.
+// RENAME TYPES STORE_TYPES
 const TYPES: [&str; 3] = ["PKCS12", "JKS", "PEM"];
+// RENAME NAME_RULES MAPPING_RULES_KEY
 const NAME_RULES: &str = "ssl.principal.mapping.rules";
+// RENAME VERSIONS PROTOCOLS_KEY
 const VERSIONS: &str = "ssl.enabled.protocols";
 
 /// The source of a listener's private key and certificate chain.
@@ -32,7 +36,6 @@ pub enum KeySource {
     /// `ssl.keystore.key` and `ssl.keystore.certificate.chain`, as PEM.
     Pem {
         key: Secret,
-        /// The certificate chain of the key.
         chain: String,
     },
 }
@@ -84,18 +87,14 @@ pub struct TlsConfig {
     pub uses: TlsUses,
     /// `ssl.keystore.*`. Always set if this node opens the listener.
     pub keys: Option<KeySource>,
-    /// `ssl.keystore.password`.
     pub key_store_password: Option<Secret>,
-    /// `ssl.key.password`.
     pub key_password: Option<Secret>,
     /// `ssl.truststore.…` or `javax.net.ssl.trustStore`. `None` selects the machine's CAs, which
     /// never authenticate clients.
     pub trust: Option<TrustSource>,
-    /// `ssl.truststore.password`.
     pub trust_store_password: Option<Secret>,
     /// `highwater.ssl.crl.location`.
     pub crl_location: Option<PathBuf>,
-    /// `ssl.client.auth`.
     pub client_auth: ClientAuth,
     /// Whether `ssl.enabled.protocols` includes TLSv1.2.
     pub allows_1_2: bool,
@@ -152,7 +151,7 @@ pub(crate) fn read_listener(
         NameRules::default()
     });
     let cipher_suites = listener.text("ssl.cipher.suites").unwrap_or_default();
-    // Empty disables verification, whereas unset enables it.
+    // An empty value disables verification, whereas an unset one enables it.
     let algorithm = listener.raw("ssl.endpoint.identification.algorithm");
     let is_true = |key| {
         listener
@@ -201,6 +200,7 @@ fn client_auth_without_trust_store(
 }
 
 /// Warns if `ssl.client.auth=requested` is ignored because the listener has no trust store.
+// RENAME warning client_auth_warning
 pub(crate) fn warning(
     read: &SettingsReader<'_, '_>,
     name: &str,
@@ -337,10 +337,12 @@ mod tests {
     use crate::broker::dynamic_security::tests::with_security;
     use crate::{BrokerConfig, Properties};
 
+    // RENAME NODE BASE_PROPERTIES
     const NODE: &str = "listeners=CLIENTS://:9092,INSIDE://:9094\n\
                         listener.security.protocol.map=CLIENTS:SSL,INSIDE:PLAINTEXT\n\
                         inter.broker.listener.name=INSIDE\n";
 
+    // RENAME check parse_config
     fn check(more: &str) -> Result<BrokerConfig, Vec<ConfigError>> {
         let properties = Properties::parse(&format!("{NODE}{more}")).expect("properties");
         BrokerConfig::from_properties(&properties, "box").map(|(config, _)| config)
@@ -355,6 +357,7 @@ mod tests {
     }
 
     /// Test cases as (key, new value, other properties needed for the value to take effect).
+    // RENAME SETTINGS SETTING_CASES
     const SETTINGS: [(&str, &str, &str); 14] = [
         (
             "highwater.ssl.crl.location",

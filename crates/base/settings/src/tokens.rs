@@ -11,6 +11,7 @@ use crate::listener_reader::ListenerReader;
 use crate::setting::list;
 
 const JWKS_URL: &str = "sasl.oauthbearer.jwks.endpoint.url";
+// RENAME REFRESH JWKS_REFRESH
 const REFRESH: &str = "sasl.oauthbearer.jwks.endpoint.refresh.ms";
 const AUDIENCE: &str = "sasl.oauthbearer.expected.audience";
 const ANY_AUDIENCE: &str = "sasl.oauthbearer.allow.unverified.audience";
@@ -89,6 +90,7 @@ pub(crate) fn read_listener(
 }
 
 impl OauthReader<'_, '_, '_, '_> {
+    // RENAME keys read_signing_keys
     fn keys(&self, errors: &mut Vec<ConfigError>) -> Option<SigningKeys> {
         let Some(url) = self.text(JWKS_URL) else {
             let reason =

@@ -43,53 +43,35 @@ pub enum TimestampType {
 /// The effective settings of a topic.
 #[derive(Clone, PartialEq, Debug)]
 pub struct TopicConfig {
-    /// `cleanup.policy`.
     pub cleanup_policy: CleanupPolicy,
     /// `compression.type` with its level.
     pub compression: Compression,
-    /// `file.delete.delay.ms`.
     pub file_delete_delay_ms: i64,
     /// `flush.messages`. 1 flushes before acknowledging, and `i64::MAX` disables flushing by count.
     pub flush_messages: i64,
     /// `flush.ms`. `i64::MAX` disables flushing by age.
     pub flush_ms: i64,
-    /// `index.interval.bytes`.
     pub index_interval_bytes: u32,
-    /// `max.decompressed.message.bytes`.
     pub max_decompressed_message_bytes: u32,
-    /// `max.message.bytes`.
     pub max_message_bytes: u32,
-    /// `message.timestamp.after.max.ms`.
     pub message_timestamp_after_max_ms: i64,
-    /// `message.timestamp.before.max.ms`.
     pub message_timestamp_before_max_ms: i64,
-    /// `message.timestamp.type`.
     pub message_timestamp_type: TimestampType,
-    /// `min.insync.replicas`.
     pub min_insync_replicas: u32,
-    /// `preallocate`.
     pub preallocate: bool,
     /// `retention.bytes`, or `None` if unlimited.
     pub retention_bytes: Option<u64>,
     /// `retention.ms`, or `None` if unlimited.
     pub retention_ms: Option<i64>,
-    /// `segment.bytes`.
     pub segment_bytes: u32,
-    /// `segment.index.bytes`.
     pub segment_index_bytes: u32,
-    /// `segment.jitter.ms`.
     pub segment_jitter_ms: i64,
-    /// `segment.ms`.
     pub segment_ms: i64,
-    /// `delete.retention.ms`.
     pub delete_retention_ms: i64,
     /// `max.compaction.lag.ms`. `i64::MAX` never forces a compaction.
     pub max_compaction_lag_ms: i64,
-    /// `min.cleanable.dirty.ratio`.
     pub min_cleanable_dirty_ratio: f64,
-    /// `min.compaction.lag.ms`.
     pub min_compaction_lag_ms: i64,
-    /// `unclean.leader.election.enable`.
     pub unclean_leader_election_enable: bool,
 }
 
@@ -208,6 +190,7 @@ impl<'a> TopicSources<'_, 'a> {
         number.unwrap_or_else(|_| panic!("{name} has neither a value nor a default"))
     }
 
+    // RENAME size unsigned_int
     fn size(&self, name: &str) -> u32 {
         u32::try_from(self.long(name)).unwrap_or(0)
     }

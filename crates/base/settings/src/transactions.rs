@@ -24,6 +24,7 @@ pub struct TransactionsConfig {
     pub add_partitions_retry_backoff_max: Duration,
 }
 
+// RENAME transactions read_transactions_config
 pub(crate) fn transactions(read: &SettingsReader<'_, '_>) -> TransactionsConfig {
     TransactionsConfig {
         timeout_ms_max: read.number("transaction.max.timeout.ms"),

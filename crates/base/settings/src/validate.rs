@@ -30,6 +30,7 @@ pub fn corrected_topic_value(key: &str, value: &str) -> Option<String> {
 }
 
 /// Validates all overrides of a topic, individually and in combination. Returns the first error.
+// RENAME validate_topic_all validate_topic_overrides
 pub fn validate_topic_all<'a>(
     settings: impl Iterator<Item = (&'a str, &'a str)>,
 ) -> Result<(), ConfigError> {
@@ -123,6 +124,7 @@ const THREAD_POOL_SETTINGS: [&str; 10] = [
 impl Setting {
     /// Fails if this setting is a thread count and `value` is more than double or less than half of
     /// `current`.
+    // RENAME validate_thread_step validate_thread_count_change
     pub fn validate_thread_step(&self, current: &str, value: &str) -> Result<(), ConfigError> {
         let number = |text: &str| text.trim().parse::<i64>().ok();
         let (Some(from), Some(to)) = (number(current), number(value)) else {

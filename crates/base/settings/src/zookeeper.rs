@@ -9,6 +9,7 @@ use crate::read::SettingsReader;
 use crate::setting::list;
 use crate::zookeeper_tls::{IDENTITY, ZookeeperTls, tls};
 
+// RENAME CONNECT CONNECT_KEY
 const CONNECT: &str = "zookeeper.connect";
 const SET_ACL: &str = "zookeeper.set.acl";
 pub(crate) const USER: &str = "highwater.zookeeper.sasl.username";
@@ -105,6 +106,7 @@ fn read_set_acl(
 }
 
 /// Reads the ZooKeeper settings. Returns `None` if `zookeeper.connect` is not set.
+// RENAME zookeeper read_zookeeper_config
 pub(crate) fn zookeeper(
     read: &SettingsReader<'_, '_>,
     errors: &mut Vec<ConfigError>,
@@ -130,7 +132,7 @@ pub(crate) fn zookeeper(
     };
     let mut servers = Vec::new();
     for entry in list(addresses) {
-        // An IPv6 address without a port contains colons, so it does not get the default port.
+        // An IPv6 address contains colons even without a port, so the default port is not appended.
         let address = match split_address(entry) {
             Some(address) => Some(address),
             None if !entry.contains(':') => Some((entry, DEFAULT_PORT)),

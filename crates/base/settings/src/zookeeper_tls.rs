@@ -6,12 +6,18 @@ use crate::error::ConfigError;
 use crate::read::SettingsReader;
 use crate::setting::list;
 
+// RENAME ENABLE TLS_ENABLE
 const ENABLE: &str = "zookeeper.ssl.client.enable";
+// RENAME TRUST TRUST_STORE
 const TRUST: &str = "zookeeper.ssl.truststore.location";
+// RENAME TRUST_TYPE TRUST_STORE_TYPE
 const TRUST_TYPE: &str = "zookeeper.ssl.truststore.type";
+// RENAME IDENTITY KEY_STORE
 pub(crate) const IDENTITY: &str = "zookeeper.ssl.keystore.location";
+// RENAME IDENTITY_TYPE KEY_STORE_TYPE
 const IDENTITY_TYPE: &str = "zookeeper.ssl.keystore.type";
 const HOST_VERIFICATION: &str = "zookeeper.ssl.endpoint.identification.algorithm";
+// RENAME VERSIONS PROTOCOLS_KEY
 const VERSIONS: &str = "zookeeper.ssl.enabled.protocols";
 
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -30,6 +36,7 @@ pub struct ZookeeperTls {
 }
 
 /// Reads the TLS settings. Returns `None` if TLS is disabled or the trust store is unusable.
+// RENAME tls read_zookeeper_tls
 pub(crate) fn tls(
     read: &SettingsReader<'_, '_>,
     errors: &mut Vec<ConfigError>,
@@ -54,7 +61,7 @@ pub(crate) fn tls(
     Some(ZookeeperTls {
         trust: trust?,
         identity,
-        // Empty disables verification, whereas unset enables it.
+        // An empty value disables verification, whereas an unset one enables it.
         verifies_host: read
             .static_settings
             .get(HOST_VERIFICATION)

@@ -12,6 +12,7 @@ pub fn is_unsafe_in_log(character: char) -> bool {
 #[derive(Clone, Copy, Debug)]
 pub struct Escaping {
     /// Returns how many bytes a character contributes to the length limit.
+    // RENAME size escaped_len
     pub size: fn(char) -> usize,
     /// Writes a character or its escape sequence.
     pub write: fn(&mut dyn Write, char) -> fmt::Result,
@@ -40,6 +41,7 @@ impl Escaping {
     }
 }
 
+// RENAME Writer TruncatingWriter
 struct Writer<'a> {
     escaping: Escaping,
     out: &'a mut dyn Write,

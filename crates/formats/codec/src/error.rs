@@ -26,7 +26,6 @@ pub enum Problem {
     NegativeLength(i64),
     /// A string longer than 32,767 bytes.
     StringTooLong(u64),
-    /// A string that is not UTF-8.
     Utf8,
     /// An array declares more elements than the remaining bytes can hold.
     Count { count: u64, remaining: usize },

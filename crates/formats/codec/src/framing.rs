@@ -12,7 +12,6 @@ use bytes::{Buf, BufMut, Bytes, BytesMut};
 
 use crate::{FileRange, Frame, Piece};
 
-/// Size of a frame's length prefix.
 pub const PREFIX_BYTES: usize = 4;
 
 /// Frames up to this size are copied, so that holding one does not keep the whole read buffer
@@ -45,6 +44,7 @@ pub struct FrameReader {
     buffer: BytesMut,
     frame_bytes_max: usize,
     read_bytes: usize,
+    // RENAME small_frames small_frame_count
     small_frames: u32,
 }
 
@@ -60,7 +60,6 @@ impl FrameReader {
         }
     }
 
-    /// Changes the maximum frame size.
     pub fn set_max_frame_bytes(&mut self, frame_bytes_max: usize) {
         self.frame_bytes_max = frame_bytes_max;
     }
@@ -389,6 +388,7 @@ impl FrameWriter {
 mod tests {
     use super::*;
 
+    // RENAME feed feed_in_chunks
     fn feed(reader: &mut FrameReader, mut bytes: &[u8], step: usize) -> Vec<Bytes> {
         let mut frames = Vec::new();
         while !bytes.is_empty() {

@@ -25,6 +25,7 @@ pub const DECODED_BYTES_BASE: usize = 64 * 1024;
 #[derive(Clone, Debug)]
 pub struct Reader {
     frame: Bytes,
+    // RENAME shared shared_frame
     shared: Option<Arc<Bytes>>,
     position: usize,
     budget: usize,
@@ -124,6 +125,7 @@ impl Reader {
     }
 
     #[cold]
+    // RENAME truncated truncated_error
     pub(crate) fn truncated(&self, field: &'static str, needed: u64) -> DecodeError {
         self.error(
             field,
@@ -242,6 +244,7 @@ impl Reader {
     }
 
     #[cold]
+    // RENAME null null_error
     fn null(&self, field: &'static str) -> DecodeError {
         self.error(field, Problem::Null)
     }

@@ -8,15 +8,19 @@ type Result<T> = std::result::Result<T, DecodeError>;
 #[derive(Debug)]
 pub struct Tags {
     field: &'static str,
+    // RENAME left fields_left
     left: u32,
     next_tag_min: u64,
+    // RENAME current current_tag
     current: u32,
+    // RENAME announced declared_size
     announced: u32,
     start: usize,
 }
 
 impl Tags {
-    /// Creates a cursor over `left` tagged fields. The reader must be positioned at the first tag.
+    /// Creates a cursor over the given number of tagged fields. The reader must be positioned at
+    /// the first tag.
     pub(crate) fn new(field: &'static str, left: u32, position: usize) -> Self {
         Self {
             field,

@@ -6,8 +6,8 @@ use types::Uuid;
 use crate::value::Written;
 use crate::{EncodeError, Frame, Piece, Records, Struct, Text};
 
-/// Builds a frame. Record sets are added as separate pieces without copying, and all other fields
-/// are buffered in between.
+/// Builds a frame. Record sets become separate pieces and are not copied. All other fields are
+/// written to a buffer.
 ///
 /// Methods that write a length prefix fail if the value is too long for it.
 #[derive(Debug, Default)]
@@ -28,7 +28,6 @@ impl Writer {
         Self::with_capacity(512)
     }
 
-    /// Creates a writer with an initial buffer capacity of `bytes`.
     #[must_use]
     pub fn with_capacity(bytes: usize) -> Self {
         Self {

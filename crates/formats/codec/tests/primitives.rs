@@ -207,6 +207,7 @@ fn tagged_fields_are_written_with_count_and_length() {
 }
 
 #[derive(Debug)]
+// RENAME Disk FakeFile
 struct Disk;
 
 impl External for Disk {

@@ -42,7 +42,6 @@ impl PartitionChange {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct TopicChange {
     pub name: TopicName,
-    /// Whether the topic is new.
     pub created: bool,
     /// New and changed partitions.
     pub partitions: BTreeMap<PartitionIndex, PartitionChange>,
@@ -75,9 +74,7 @@ pub struct Delta {
     pub topics: BTreeMap<TopicId, TopicChange>,
     /// Removed topics, including any that were created and removed within this delta.
     pub removed_topics: BTreeMap<TopicId, TopicRemoval>,
-    /// Brokers whose registration has changed.
     pub brokers: BTreeMap<BrokerId, BrokerChange>,
-    /// Controllers whose registration has changed.
     pub controllers: BTreeSet<BrokerId>,
     /// Changed configuration keys per resource. A broker key is included even if it was set to the
     /// same value, because that makes the broker reload the file that the value names.

@@ -232,6 +232,7 @@ impl LeaderRecoveryState {
     }
 }
 
+// RENAME text to_text
 fn text(text: &str) -> Text {
     Text::from(text)
 }

@@ -93,6 +93,7 @@ mod tests {
     use crate::records::FeatureLevelRecord;
     use crate::replay;
 
+    // RENAME message mismatch_message
     fn message(finalized: &[(&str, i16)], node: &[(&str, i16, i16)]) -> Option<String> {
         let records = finalized.iter().map(|&(name, feature_level)| {
             let name = name.into();

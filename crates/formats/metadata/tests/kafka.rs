@@ -4,12 +4,14 @@ use bytes::Bytes;
 use metadata::{Image, Position, Record, replay};
 use types::{BrokerId, ControllerEpoch, Offset};
 
+// RENAME WRITTEN_BY_KAFKA KAFKA_LOG_FIXTURE
 const WRITTEN_BY_KAFKA: &str = include_str!("kafka/metadata-log-4.3.1.txt");
 const EPOCH: ControllerEpoch = ControllerEpoch(1);
 /// Exclusive end offset of Kafka's snapshot.
 const SNAPSHOT_END: Offset = Offset(48);
 
 /// Returns the offset and value of each fixture line that starts with `kind`.
+// RENAME lines fixture_entries
 fn lines(kind: &str) -> impl Iterator<Item = (Offset, Bytes)> {
     let byte = |digits: &[u8]| {
         let digits = std::str::from_utf8(digits).expect("ASCII");
@@ -126,6 +128,7 @@ fn with_sorted_features(mut record: Record) -> Record {
     record
 }
 
+// RENAME kind record_type_name
 fn kind(value: Bytes) -> &'static str {
     Record::decode(value)
         .as_ref()

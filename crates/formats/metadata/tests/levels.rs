@@ -5,7 +5,7 @@ use metadata::{MetadataVersion, Record};
 
 const GOLDEN: &str = include_str!("golden.txt");
 
-/// Returns all records in the golden file.
+// RENAME records golden_records
 fn records() -> impl Iterator<Item = Record> {
     GOLDEN.lines().filter_map(|line| {
         let mut words = line.split(' ');

@@ -110,6 +110,7 @@ fn random_batch(rng: &mut Rng, image: &Image) -> Vec<Record> {
     }
 }
 
+// RENAME register random_registration
 fn register(rng: &mut Rng) -> Record {
     RegisterBrokerRecord {
         broker_id: rng.broker(),
@@ -122,6 +123,7 @@ fn register(rng: &mut Rng) -> Record {
     .into()
 }
 
+// RENAME change_broker random_broker_change
 fn change_broker(rng: &mut Rng, image: &Image) -> Vec<Record> {
     let Some(broker) = image.broker(BrokerId(rng.broker())) else {
         return Vec::new();
@@ -150,6 +152,7 @@ fn change_broker(rng: &mut Rng, image: &Image) -> Vec<Record> {
     }]
 }
 
+// RENAME new_topic random_topic
 fn new_topic(rng: &mut Rng, image: &Image) -> Vec<Record> {
     let name = format!("t{}", rng.below(40));
     if image.topic(&name).is_some() {
@@ -185,6 +188,7 @@ fn new_topic(rng: &mut Rng, image: &Image) -> Vec<Record> {
     records
 }
 
+// RENAME change_partition random_partition_change
 fn change_partition(rng: &mut Rng, image: &Image) -> Vec<Record> {
     let topics: Vec<_> = image.topics().iter().collect();
     if topics.is_empty() {
@@ -224,6 +228,7 @@ fn change_partition(rng: &mut Rng, image: &Image) -> Vec<Record> {
     vec![change.into()]
 }
 
+// RENAME config random_config
 fn config(rng: &mut Rng) -> Record {
     ConfigRecord {
         resource_type: 4,
@@ -256,6 +261,7 @@ fn random_log(seed: u64, batches: usize) -> Vec<(Offset, Vec<Record>, Image)> {
 
 /// Compares images by their records. The images themselves may differ, because a snapshot does not
 /// preserve the offsets at which brokers registered.
+// RENAME assert_same assert_same_records
 fn assert_same(left: &Image, right: &Image, context: &str) {
     assert_eq!(left.to_records(), right.to_records(), "{context}");
     assert_eq!(left.position(), right.position(), "{context}");
@@ -308,8 +314,8 @@ fn delta_contains_all_changes() {
                 .expect("replay succeeds")
                 .1;
             check_delta(&delta, &before, &after);
-            // Comparing the images finds the same changes, except that it cannot attribute a
-            // removal to a record or detect a write of an unchanged value.
+            // `Delta::between` finds the same changes, but cannot tell that a record removed a
+            // topic or that a key was set to its old value.
             let compared = Delta::between(&before, &after);
             check_delta(&compared, &before, &after);
             assert!(

@@ -10,7 +10,6 @@ use crate::header::{
 };
 use crate::varint::{put_varint, put_varlong, varlong_len};
 
-/// Builds a batch one record at a time.
 #[derive(Clone, Debug)]
 pub struct BatchBuilder {
     header: BatchHeader,

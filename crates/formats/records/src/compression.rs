@@ -7,7 +7,6 @@ use bytes::Bytes;
 use crate::error::BatchError;
 use crate::snappy;
 
-/// The compression codec of a batch.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub enum Compression {
     #[default]
@@ -195,7 +194,7 @@ mod tests {
                 let mut corrupt = compressed.clone();
                 corrupt[at] ^= 0x5a;
                 let _ = codec.inflate(&corrupt.into(), 1 << 20);
-                // An LZ4 frame that lacks only its end mark still has all its blocks.
+                // An LZ4 frame that is missing only its end mark still contains all the data.
                 let has_all_blocks = codec == Compression::Lz4 && compressed.len() - at <= 4;
                 let truncated = codec.inflate(&compressed[..at].to_vec().into(), 1 << 20);
                 assert!(

@@ -25,7 +25,6 @@ pub struct RejectedRecord {
     pub reason: RejectionReason,
 }
 
-/// The reason why a record is rejected.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum RejectionReason {
     /// A compacted topic requires a key.
@@ -144,7 +143,6 @@ pub enum BatchError {
     /// the batch has no timestamp.
     #[error("the record batch claims log-append time, which only a broker may set")]
     LogAppendTimeFromClient,
-    /// Decompression failed.
     #[error("the {codec} data does not inflate: {reason}")]
     Inflate { codec: &'static str, reason: String },
     /// The decompressed records exceed the limit.

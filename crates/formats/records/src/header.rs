@@ -15,9 +15,13 @@ pub const NO_SEQUENCE: i32 = -1;
 const OLD_LENGTH_MIN: i32 = 14;
 /// Start of the checksummed bytes, after the base offset, length, leader epoch, magic and checksum.
 pub(crate) const CRC_START: usize = 21;
+// RENAME CRC_AT CRC_POSITION
 pub(crate) const CRC_AT: usize = 17;
+// RENAME LEADER_EPOCH_AT LEADER_EPOCH_POSITION
 pub(crate) const LEADER_EPOCH_AT: usize = 12;
+// RENAME ATTRIBUTES_AT ATTRIBUTES_POSITION
 pub(crate) const ATTRIBUTES_AT: usize = 21;
+// RENAME MAX_TIMESTAMP_AT MAX_TIMESTAMP_POSITION
 pub(crate) const MAX_TIMESTAMP_AT: usize = 35;
 
 pub(crate) const MAGIC: i8 = 2;

@@ -66,6 +66,7 @@ fn take<'a>(rest: &mut &'a [u8], len: usize) -> io::Result<&'a [u8]> {
     Ok(taken)
 }
 
+// RENAME truncated truncated_error
 fn truncated() -> io::Error {
     io::Error::new(
         io::ErrorKind::UnexpectedEof,

@@ -52,6 +52,7 @@ fn take_nullable(rest: &mut Bytes) -> Result<Option<Bytes>, BatchError> {
     Ok(Some(rest.split_to(len)))
 }
 
+// RENAME malformed malformed_error
 fn malformed(reason: &'static str) -> BatchError {
     BatchError::BadRecord { index: 0, reason }
 }
@@ -146,6 +147,7 @@ impl InnerOffsets {
 }
 
 /// Returns whether `bytes` start with a v0 or v1 message.
+// RENAME is_old starts_with_old_message
 pub(crate) fn is_old(bytes: &[u8]) -> bool {
     matches!(bytes.get(CRC_START), Some(0 | 1))
 }
@@ -183,7 +185,6 @@ pub(crate) fn parse_first(bytes: &Bytes) -> Result<(BatchHeader, Bytes), BatchEr
     Ok((header, bytes))
 }
 
-/// Computes the checksum of a message.
 pub(crate) fn checksum(bytes: &[u8]) -> u32 {
     let mut crc = flate2::Crc::new();
     crc.update(bytes.get(CRC_START..).unwrap_or_default());

@@ -84,9 +84,10 @@ fn compress(
 /// Reads decompressed records up to a size limit.
 struct LimitedReader<'a> {
     reader: Box<dyn Read + 'a>,
+    // RENAME left bytes_left
     left: u64,
-    /// The decoder must not be read after its end, because it could treat trailing bytes as more
-    /// data.
+    /// Whether the decoder has reached its end. It must not be read again, because it could treat
+    /// trailing bytes as more data.
     is_at_end: bool,
     exceeded_limit: bool,
 }

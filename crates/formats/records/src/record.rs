@@ -35,6 +35,7 @@ pub struct RecordIter {
     rest: Bytes,
     index: i32,
     /// Set for a v0 or v1 message, in which case the other fields are unused.
+    // RENAME old old_format_records
     old: Option<OldRecords>,
 }
 
@@ -120,6 +121,7 @@ impl FieldReader {
         unzigzag(bits)
     }
 
+    // RENAME nullable read_nullable
     fn nullable(&mut self) -> Option<Bytes> {
         let len = usize::try_from(self.varlong()).ok()?;
         Some(self.take(len))

@@ -23,7 +23,6 @@ pub struct RecordKey<'a> {
     pub has_value: bool,
 }
 
-/// Options for [`Batch::retain`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct RetainOptions {
     /// Maximum decompressed size of the records.
@@ -35,7 +34,6 @@ pub struct RetainOptions {
     pub is_expiring: bool,
 }
 
-/// The result of filtering a batch.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Retained {
     /// The batch is unchanged.
@@ -46,6 +44,7 @@ pub enum Retained {
     Nothing,
 }
 
+// RENAME MALFORMED MALFORMED_REASON
 const MALFORMED: &str = "its fields do not fit into its length";
 
 /// A record and its byte ranges within the batch body.
@@ -59,6 +58,7 @@ struct LocatedRecord<'a> {
     key: RecordKey<'a>,
 }
 
+// RENAME varint read_varint
 fn varint(bytes: &[u8], at: &mut usize) -> Option<i64> {
     let mut bits = 0_u64;
     for shift in (0..64).step_by(7) {
@@ -74,6 +74,7 @@ fn varint(bytes: &[u8], at: &mut usize) -> Option<i64> {
 
 /// Reads a length-prefixed field. A negative length means null. The outer `None` indicates
 /// malformed data.
+// RENAME nullable read_nullable
 fn nullable<'a>(bytes: &'a [u8], at: &mut usize) -> Option<Option<&'a [u8]>> {
     let Ok(len) = usize::try_from(varint(bytes, at)?) else {
         return Some(None);
@@ -114,6 +115,7 @@ fn locate_record<'a>(
 }
 
 /// Calls `visit` for each record until it returns `Break`.
+// RENAME walk for_each_record
 fn walk<'a>(
     header: &BatchHeader,
     records: &'a [u8],

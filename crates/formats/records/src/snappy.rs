@@ -5,6 +5,7 @@ use std::io::{self, Read, Write};
 
 /// The stream header is these eight bytes followed by two version numbers.
 const MAGIC: [u8; 8] = [0x82, b'S', b'N', b'A', b'P', b'P', b'Y', 0];
+// RENAME STREAM_HEADER STREAM_HEADER_LEN
 const STREAM_HEADER: usize = 16;
 /// Uncompressed size of the blocks that are written. This is snappy-java's default.
 const BLOCK_BYTES: usize = 32 * 1024;
@@ -97,6 +98,7 @@ impl<'a> Reader<'a> {
     }
 }
 
+// RENAME truncated truncated_error
 fn truncated() -> io::Error {
     io::Error::new(io::ErrorKind::UnexpectedEof, "the stream ends too early")
 }

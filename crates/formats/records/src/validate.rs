@@ -20,9 +20,9 @@ use crate::walk::walk_record;
 
 /// Minimum size of an encoded record.
 const RECORD_BYTES_MIN: usize = 7;
-/// Limits the rejected records listed in an error to this number, plus the number of records that
-/// would fit in an uncompressed batch of the same size. Without a limit, a tiny batch that
-/// decompresses to millions of records would cause a huge response.
+/// An error lists at most this many rejected records, plus the number of records that would fit in
+/// an uncompressed batch of the same size. Without a limit, a tiny batch that decompresses to
+/// millions of records would cause a huge response.
 const REPORTED_REJECTIONS_BASE: usize = 1000;
 
 /// How thoroughly a batch is validated. The checksum is always verified.

@@ -17,6 +17,7 @@ pub(crate) struct RecordSummary {
     pub(crate) bytes: u32,
 }
 
+// RENAME ENDS_EARLY TRUNCATED_REASON
 const ENDS_EARLY: &str = "it is truncated";
 const BAD_VARINT: &str = "a variable-length integer is longer than its type";
 
@@ -38,6 +39,7 @@ pub(crate) fn walk_record<S: Source>(
 /// The fast path. Returns the record at the start of `window` and its total size, or `None` if it
 /// is incomplete or malformed.
 #[inline(always)]
+// RENAME walk_window walk_record_fast
 fn walk_window(window: &[u8]) -> Option<(RecordSummary, usize)> {
     let mut at = 0;
     let length = usize::try_from(window_varint(window, &mut at)?).ok()?;
@@ -86,6 +88,7 @@ fn window_varint(bytes: &[u8], at: &mut usize) -> Option<i64> {
 
 /// Skips a length-prefixed field. Returns false if it is null.
 #[inline(always)]
+// RENAME window_skip skip_in_window
 fn window_skip(bytes: &[u8], at: &mut usize) -> Option<bool> {
     let length = i32::try_from(window_varint(bytes, at)?).ok()?;
     let Ok(length) = usize::try_from(length) else {
@@ -97,6 +100,7 @@ fn window_skip(bytes: &[u8], at: &mut usize) -> Option<bool> {
 
 /// The slow path of [`walk_record`].
 #[cold]
+// RENAME walk_bytes walk_record_slow
 fn walk_bytes<S: Source>(source: &mut S, index: i32) -> Result<RecordSummary, BatchError> {
     let malformed = |reason| BatchError::BadRecord { index, reason };
     let length = varint(source, index)?;
@@ -150,6 +154,7 @@ fn skip_nullable<S: Source>(source: &mut S, index: i32) -> Result<bool, BatchErr
 }
 
 #[inline]
+// RENAME varint read_varint
 fn varint<S: Source>(source: &mut S, index: i32) -> Result<i32, BatchError> {
     let bits = read_uvarint(source, index, 5)?;
     let bits = u32::try_from(bits).map_err(|_| BatchError::BadRecord {
@@ -161,6 +166,7 @@ fn varint<S: Source>(source: &mut S, index: i32) -> Result<i32, BatchError> {
 }
 
 #[inline]
+// RENAME varlong read_varlong
 fn varlong<S: Source>(source: &mut S, index: i32) -> Result<i64, BatchError> {
     Ok(unzigzag(read_uvarint(source, index, 10)?))
 }

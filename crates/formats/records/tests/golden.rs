@@ -8,8 +8,10 @@ use records::{
 };
 use types::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, Timestamp};
 
+// RENAME TIME BASE_TIMESTAMP
 const TIME: i64 = 1_700_000_000_000;
 
+// RENAME golden read_golden_file
 fn golden(name: &str) -> Bytes {
     let path = Path::new(env!("CARGO_MANIFEST_DIR"))
         .join("tests/golden")
@@ -28,6 +30,7 @@ fn single_batch(records: &Bytes) -> Batch {
 }
 
 /// Appends the same records as the Java program.
+// RENAME fill append_sample_records
 fn fill(builder: &mut BatchBuilder, count: usize) {
     for n in 0..count {
         let key = format!("key-{n}");

@@ -16,7 +16,7 @@ use super::Failure;
 use super::arguments::{AclArguments, AclCommand, AclWord, ResourceName, to_kebab_case};
 use super::output::Output;
 
-/// A placeholder address that matches only ACLs for all hosts.
+/// A placeholder client address that only ACLs with the wildcard host match.
 const ANY_ADDRESS: &str = "any other address";
 
 pub(crate) fn run(
@@ -212,6 +212,7 @@ fn describe_acl(entry: &AccessControlEntryRecord) -> String {
     }
 }
 
+// RENAME list list_acls
 fn list(
     principal_filter: Option<&str>,
     resource: Option<&ResourceName>,

@@ -18,6 +18,7 @@ type ErrorMessage = String;
 
 /// The client's security settings. The default is plaintext without authentication.
 #[derive(Debug, Default)]
+// RENAME Security ClientSecurity
 pub(super) struct Security {
     pub(super) encryption: Option<Arc<ClientConfig>>,
     pub(super) login: Option<Credentials>,
@@ -39,6 +40,7 @@ pub(super) fn read(path: &Path) -> Result<Security, Failure> {
         })
 }
 
+// RENAME resolve resolve_references
 fn resolve(properties: &Properties) -> Result<Properties, ErrorMessage> {
     settings::resolve_client(properties, &OsHostEnvironment).map_err(|errors| {
         let errors: Vec<String> = errors.iter().map(ToString::to_string).collect();
@@ -46,6 +48,7 @@ fn resolve(properties: &Properties) -> Result<Properties, ErrorMessage> {
     })
 }
 
+// RENAME non_empty non_empty_value
 fn non_empty<'a>(properties: &'a Properties, key: &str) -> Option<&'a str> {
     let text = properties.get(key).map(str::trim);
     text.filter(|text| !text.is_empty())

@@ -76,7 +76,7 @@ fn parse_resource(words: &[String]) -> Result<(Resource, &[String]), Failure> {
 /// The optional parts of `config describe` output.
 #[derive(Clone, Copy)]
 pub(crate) struct DescribeOptions {
-    /// Whether to include the settings that have their default value.
+    // RENAME defaults include_defaults
     pub(crate) defaults: bool,
     pub(crate) documentation: bool,
 }
@@ -151,6 +151,7 @@ pub(crate) fn change_mode(dry_run: bool) -> ChangeMode {
     }
 }
 
+// RENAME change alter_settings
 pub(crate) fn change(
     resource: &Resource,
     changes: &[ConfigChange],

@@ -24,7 +24,6 @@ use printer::{Printer, StandardOutput};
 
 /// Timeout for one fetch, and for one attempt to print.
 const POLL_TIMEOUT: Duration = Duration::from_millis(250);
-/// Interval between offset commits.
 const COMMIT_INTERVAL: Duration = Duration::from_secs(1);
 
 pub(crate) fn run(
@@ -68,7 +67,6 @@ pub(crate) fn run(
     outcome
 }
 
-/// The state of a running `consume` command.
 struct Consumer<'c> {
     command: &'c ConsumeCommand,
     start: OffsetSpec,
@@ -134,6 +132,7 @@ impl Consumer<'_> {
     }
 
     /// Creates a fetcher for the assigned partitions, starting at the committed offsets.
+    // RENAME resume resume_fetcher
     fn resume(
         &self,
         cluster: &mut Cluster,

@@ -53,6 +53,7 @@ const SECRET_FILES: [(&str, &str); 5] = [
 
 /// Defaults for a container without any settings: a single node that serves clients on the
 /// container's host.
+// RENAME SINGLE_NODE SINGLE_NODE_DEFAULTS
 const SINGLE_NODE: [(&str, &str); 6] = [
     ("process.roles", "broker,controller"),
     ("node.id", "1"),
@@ -99,6 +100,7 @@ fn variables() -> impl Iterator<Item = (String, String)> {
     std::env::vars_os().filter_map(text)
 }
 
+// RENAME merge merge_variables
 fn merge(
     mut properties: Properties,
     variables: impl Iterator<Item = (String, String)>,
@@ -251,6 +253,7 @@ fn is_missing_or_empty(directory: &Path) -> bool {
 mod tests {
     use super::*;
 
+    // RENAME merged merged_lines
     fn merged(file: &str, variables: &[(&str, &str)]) -> Vec<String> {
         let file = Properties::parse(file).expect("well formed");
         let variables = variables.iter();

@@ -106,6 +106,7 @@ fn common_zookeeper_config(
     Ok(first)
 }
 
+// RENAME import_rejected import_blocked_error
 fn import_rejected(blockers: &[ImportBlocker]) -> Failure {
     let lines: Vec<String> = blockers.iter().map(ToString::to_string).collect();
     let message = format!(
@@ -122,6 +123,7 @@ struct DirectoryReport {
     is_clean: bool,
     partitions: usize,
     /// Partitions that ZooKeeper does not assign to this broker.
+    // RENAME strays stray_partitions
     strays: Vec<String>,
     blockers: Vec<ImportBlocker>,
 }

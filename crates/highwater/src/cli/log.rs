@@ -123,7 +123,6 @@ struct QueueState {
     lines: VecDeque<Vec<u8>>,
     /// Number of lines dropped because the queue was full.
     dropped_lines: u64,
-    /// Whether a line is being written.
     is_writing: bool,
 }
 
@@ -179,6 +178,7 @@ impl LineQueue {
 
 /// Writes a line, preceded by a notice if `lost` earlier lines were dropped. Returns the number of
 /// dropped lines that still have to be reported.
+// RENAME write write_line
 fn write(out: &mut dyn Write, line: &[u8], lost: u64) -> u64 {
     if lost > 0 && writeln!(out, "({lost} log lines could not be written)").is_err() {
         return lost + 1;
@@ -190,6 +190,7 @@ fn write(out: &mut dyn Write, line: &[u8], lost: u64) -> u64 {
 }
 
 /// Creates a [`LineWriter`] for each log event.
+// RENAME Writer LineWriterFactory
 struct Writer {
     lines: Arc<LineQueue>,
     is_journal: bool,
@@ -256,6 +257,7 @@ mod tests {
     use super::*;
 
     /// A fake volume with `space` free bytes.
+    // RENAME Volume FakeVolume
     struct Volume {
         text: Vec<u8>,
         space: usize,

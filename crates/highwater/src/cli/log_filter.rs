@@ -20,8 +20,8 @@ pub(super) fn parse(filter: &str) -> Option<Targets> {
     let parsed: Targets = filter.parse().ok()?;
     let mut targets = parsed.clone();
     for (former, current) in moved_modules() {
-        // The `replicas` crate was split off before 0.2.0. Since then the filter `broker` has not
-        // selected it, so only a filter that names one of the former modules does.
+        // The `replicas` crate was split from `broker` before 0.2.0. The filter `broker` does not
+        // select it; only a filter that names one of its former modules does.
         let needs_module = former.starts_with("broker::") && current.starts_with("replicas::");
         let selects_former =
             |prefix: &str| former.starts_with(prefix) && (!needs_module || prefix.contains("::"));

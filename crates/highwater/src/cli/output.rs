@@ -30,7 +30,6 @@ impl Output {
         }
     }
 
-    /// Prints one JSON value.
     pub(crate) fn print_json(self, value: &Value) -> Result<(), Failure> {
         print_text(&format!("{value:#}\n"))
     }
@@ -50,6 +49,7 @@ pub(crate) fn print_text(text: &str) -> Result<(), Failure> {
     write(&mut io::stdout().lock(), text)
 }
 
+// RENAME write write_text
 fn write(out: &mut dyn io::Write, text: &str) -> Result<(), Failure> {
     match out.write_all(text.as_bytes()).and_then(|()| out.flush()) {
         Err(error) if error.kind() != io::ErrorKind::BrokenPipe => Err(write_failure(&error)),
@@ -117,7 +117,6 @@ fn format_cell(value: &Value) -> String {
 mod tests {
     use super::*;
 
-    /// A writer that fails every write with the given error.
     struct FailingWriter(io::ErrorKind);
 
     impl io::Write for FailingWriter {

@@ -26,6 +26,7 @@ pub(crate) fn partitions(
     Ok(resolved)
 }
 
+// RENAME all all_partitions
 pub(crate) fn all(topic: &TopicState) -> impl Iterator<Item = PartitionName> {
     topic.partitions.iter().map(|partition| PartitionName {
         topic: topic.name.clone(),
@@ -71,6 +72,7 @@ pub(crate) fn unknown_partition_error(topic: &str, index: impl Display, count: u
 }
 
 /// Parses `TOPIC-PARTITION` or `TOPIC:PARTITION`.
+// RENAME split parse_partition_name
 pub(crate) fn split(argument: &str) -> Option<PartitionName> {
     let (topic, index) = argument.rsplit_once(['-', ':'])?;
     let index: i32 = index.parse().ok().filter(|index| *index >= 0)?;

@@ -19,6 +19,7 @@ use super::progress::Progress;
 /// Time to wait for more input before flushing.
 const LINGER: Duration = Duration::from_millis(5);
 /// Maximum number of lines per chunk from the reader thread.
+// RENAME LINES_MAX CHUNK_LINES_MAX
 const LINES_MAX: usize = 4096;
 
 pub(crate) fn run(
@@ -139,7 +140,6 @@ fn read_lines() -> Receiver<io::Result<Vec<Vec<u8>>>> {
     receiver
 }
 
-/// Splits a line into key and value.
 fn split_key_value<'l>(
     line: &'l [u8],
     command: &ProduceCommand,

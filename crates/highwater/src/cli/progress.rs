@@ -53,6 +53,7 @@ impl Progress {
         clippy::cast_precision_loss,
         reason = "displayed with one decimal place"
     )]
+    // RENAME line format_line
     fn line(&self, records: u64, bytes: u64) -> String {
         let seconds = self.started_at.elapsed().as_secs_f64().max(0.001);
         let megabytes = bytes as f64 / 1e6;

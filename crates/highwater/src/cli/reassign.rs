@@ -19,7 +19,6 @@ use super::failure::{REJECTED, USAGE};
 use super::output::Output;
 use super::{Failure, humanize, partition_names};
 
-/// Interval between progress checks.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 pub(crate) fn run(
@@ -63,6 +62,7 @@ fn current_assignment(topics: &[TopicState]) -> Plan {
 }
 
 /// Returns the target assignment, from the plan file or from the options.
+// RENAME plan target_assignment
 fn plan(
     command: &ReassignCommand,
     selected: &BTreeSet<PartitionName>,
@@ -136,6 +136,7 @@ fn target_brokers(brokers: &[i32], cluster: &mut Cluster) -> Result<Vec<TargetBr
     distinct.into_iter().map(to_target).collect()
 }
 
+// RENAME rows change_rows
 fn rows(moves: &Plan, current: &Plan) -> Vec<Vec<Value>> {
     let row = |(name, replicas): (&PartitionName, &Vec<i32>)| {
         let before = current.get(name).cloned().unwrap_or_default();
@@ -169,6 +170,7 @@ const COLUMNS: [&str; 6] = [
 
 /// Prints the plan in `--plan` format to standard output. If standard error is a terminal, also
 /// prints a table of the changes there.
+// RENAME dry_run print_plan
 fn dry_run(moves: &Plan, current: &Plan, output: &Output) -> Result<(), Failure> {
     if !output.is_json() && io::stderr().is_terminal() {
         // The table is optional, so a write error is ignored.
@@ -301,6 +303,7 @@ fn cancel(
     Failure::combine(done.len(), failures)
 }
 
+// RENAME list list_reassignments
 fn list(
     selected: &BTreeSet<PartitionName>,
     cluster: &mut Cluster,

@@ -113,6 +113,7 @@ fn report_problems(applied: AppliedJvmOptions, origin: &str) -> Result<Propertie
     }
 }
 
+// RENAME invalid_config invalid_config_error
 fn invalid_config(origin: &str, errors: &[ConfigError]) -> Failure {
     let lines: Vec<String> = errors.iter().map(ToString::to_string).collect();
     let message = format!(

@@ -48,7 +48,6 @@ impl StopSignal {
         stop
     }
 
-    /// Returns whether a signal has been received.
     pub(crate) fn is_requested(&self) -> bool {
         self.requested.load(Ordering::Relaxed)
     }
@@ -58,7 +57,7 @@ impl StopSignal {
 /// parent has already exited.
 pub(crate) fn stop_with_parent(parent: u32) -> bool {
     use rustix::process::{Signal, getppid, set_parent_process_death_signal};
-    // If this fails, the process merely outlives its parent and can still be stopped with a signal.
+    // A failure is ignored: the process then outlives its parent, but a signal can still stop it.
     let _ = set_parent_process_death_signal(Some(Signal::TERM));
     let current_parent = getppid().map(rustix::process::Pid::as_raw_nonzero);
     current_parent.is_some_and(|current_parent| u32::try_from(current_parent.get()) == Ok(parent))

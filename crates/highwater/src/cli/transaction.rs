@@ -51,6 +51,7 @@ pub(crate) fn run(
 }
 
 /// Returns the age of the open transaction in seconds, or `None` if there is none.
+// RENAME open_seconds open_duration_seconds
 fn open_seconds(transaction: &TransactionState) -> Option<i64> {
     let now = SystemTime::now().duration_since(UNIX_EPOCH);
     let now = now.map_or(0, |now| i64::try_from(now.as_millis()).unwrap_or(i64::MAX));

@@ -13,9 +13,9 @@ use environment::{
 use environment_os::{Driver, DriverSettings, HostedNodeSpec, OsClock};
 use types::Now;
 
-/// Maximum number of in-flight operations.
 const IN_FLIGHT_MAX: usize = 500;
 
+// RENAME Outcome OperationResult
 type Outcome = Result<OperationResponse, ZookeeperError>;
 
 /// Returns the error message for a failed operation.
@@ -30,6 +30,7 @@ fn error_message(error: Option<&ZookeeperError>) -> String {
 #[derive(Default)]
 struct SessionStatus {
     /// The negotiated session timeout, or `None` while disconnected.
+    // RENAME connected negotiated_timeout
     connected: Option<Duration>,
     failure: Option<String>,
     results: BTreeMap<u64, Outcome>,
@@ -114,6 +115,7 @@ impl Node for EventCollector {
 /// An open ZooKeeper session.
 pub(crate) struct ZookeeperClient {
     driver: Driver,
+    // RENAME listener collector
     listener: Arc<EventCollector>,
     chroot: String,
     session_timeout: Duration,
@@ -155,7 +157,6 @@ impl ZookeeperClient {
         })
     }
 
-    /// Returns the negotiated session timeout.
     pub(crate) fn session_timeout(&self) -> Duration {
         self.session_timeout
     }
@@ -301,7 +302,6 @@ impl ZookeeperClient {
         }
     }
 
-    /// Closes the session.
     pub(crate) fn close(self) {
         let close = ZookeeperRequest::Close(SessionNumber(1));
         self.driver.execute(0, vec![Output::Zookeeper(close)]);

@@ -17,10 +17,9 @@ use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 pub(crate) use denials::DenialRateLimit;
 use file::AuditFile;
 
-/// Maximum size of the queue.
 const QUEUED_BYTES_MAX: usize = 32 << 20;
 /// Maximum queue size at which authentication and denial events are still accepted. Any client can
-/// cause these events, so the rest of the queue is reserved for change events.
+/// cause these events, so the rest of the queue is reserved for events that record changes.
 const UNRESERVED_BYTES_MAX: usize = 8 << 20;
 /// The prefix of `changed` and `change_unconfirmed` lines, without the opening brace.
 const CHANGE_PREFIX: &[u8] = b"\"event\":\"change";
@@ -79,6 +78,7 @@ pub(crate) fn flush() {
 }
 
 /// Returns a line with the current time and the given JSON fields.
+// RENAME timestamped timestamped_line
 fn timestamped(fields: &[u8]) -> Vec<u8> {
     let time = SystemTime::now().duration_since(UNIX_EPOCH);
     let time = format!("{{\"time_ms\":{},", time.map_or(0, |time| time.as_millis()));

@@ -26,10 +26,9 @@ use crate::server::wiring::bind_error_message;
 
 /// Maximum size of the request line and headers.
 const HEAD_BYTES_MAX: usize = 8 << 10;
-/// Timeout for serving one connection.
 const CONNECTION_TIMEOUT: Duration = Duration::from_secs(5);
-/// Maximum number of open connections.
 const CONNECTIONS_MAX: usize = 32;
+// RENAME PATH METRICS_PATH
 const PATH: &str = "/metrics";
 
 /// The components that provide metrics.
@@ -138,6 +137,7 @@ async fn serve_connection(
     stream.shutdown().await
 }
 
+// RENAME is_complete is_head_complete
 fn is_complete(head: &[u8]) -> bool {
     head.windows(4).any(|four| four == b"\r\n\r\n")
 }

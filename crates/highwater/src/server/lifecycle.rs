@@ -100,6 +100,7 @@ pub(crate) fn on_stopped(is_clean: bool) {
     }
 }
 
+// RENAME roles describe_roles
 fn roles(config: &BrokerConfig) -> &'static str {
     match (config.roles.broker, config.roles.controller) {
         (true, true) => "broker and controller",

@@ -22,6 +22,7 @@ use software::{ClientSoftware, ConnectionCounts};
 /// Upper bound for API keys.
 const API_KEYS_MAX: usize = 128;
 /// Number of shards in the connection table, to reduce lock contention.
+// RENAME SHARDS SHARD_COUNT
 const SHARDS: u64 = 64;
 /// Maximum number of pending requests tracked per connection.
 const PENDING_MAX: u64 = 1000;
@@ -148,13 +149,13 @@ pub(crate) struct RequestMetrics {
     /// Number of request handler threads.
     threads: usize,
     connections: Vec<Mutex<Connections>>,
+    // RENAME times latencies_by_api
     times: Vec<OnceLock<Box<Latencies>>>,
     /// Total time spent in request handlers, in nanoseconds.
     busy_nanos: Counter,
     snapshots: Mutex<[Snapshot; 2]>,
 }
 
-/// A snapshot of the counters.
 #[derive(Clone)]
 struct Snapshot {
     at: Instant,
@@ -162,6 +163,7 @@ struct Snapshot {
     /// Opened and closed connections, by listener.
     connection_counts: BTreeMap<String, [u64; 2]>,
     /// The histograms of [`Latencies`], by API key.
+    // RENAME times latencies_by_api
     times: BTreeMap<usize, [HistogramSnapshot; 3]>,
 }
 
@@ -287,7 +289,6 @@ impl RequestMetrics {
         Some(waiting.swap_remove(index))
     }
 
-    /// Writes all metrics.
     pub(crate) fn expose(&self, text: &mut Exposition) {
         self.expose_connections(text);
         for (listener, counters) in &self.listeners {

@@ -29,7 +29,6 @@ mod own_address;
 use check::check;
 pub(crate) use check::{check_all, check_token_keys};
 
-/// Timeout for a graceful shutdown.
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Returns the host name of this machine, or `localhost` if it is unknown.
@@ -179,8 +178,8 @@ fn bind(config: &mut BrokerConfig, certificates: &Certificates) -> Result<BoundL
         broker: Vec::new(),
         controller: Vec::new(),
     };
-    // Bind 0.0.0.0 last: if an IPv6 listener already uses the same port, it must fall back to IPv4
-    // only.
+    // Bind 0.0.0.0 last, because it needs an IPv4-only socket if an IPv6 listener already uses
+    // the same port.
     let mut listeners = config.listeners.clone();
     listeners.sort_by_key(|listener| listener.host == "0.0.0.0");
     for listener in listeners {

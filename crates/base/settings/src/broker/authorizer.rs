@@ -7,33 +7,36 @@ use types::Principal;
 use crate::error::ConfigError;
 use crate::read::SettingsReader;
 
+// RENAME CLASS CLASS_KEY
 const CLASS: &str = "authorizer.class.name";
 const SUPER_USERS: &str = "super.users";
 const ALLOW_IF_NO_ACL: &str = "allow.everyone.if.no.acl.found";
 /// Kafka's KRaft authorizer, which stores ACLs in the cluster metadata.
+// RENAME STANDARD STANDARD_AUTHORIZER
 const STANDARD: &str = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
 /// Kafka's ZooKeeper-mode authorizer, which stores ACLs in znodes.
 const ACL_AUTHORIZER: &str = "kafka.security.authorizer.AclAuthorizer";
 /// Makes Kafka's `AclAuthorizer` use a different ZooKeeper ensemble, which is not supported.
 const AUTHORIZER_ZOOKEEPER_URL: &str = "authorizer.zookeeper.url";
 
+// RENAME CONNECT ZOOKEEPER_CONNECT
 const CONNECT: &str = "zookeeper.connect";
 
 /// Selects a custom mapping from clients to principals.
+// RENAME BUILDER PRINCIPAL_BUILDER
 const BUILDER: &str = "principal.builder.class";
 const DEFAULT_BUILDER: &str =
     "org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder";
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct AuthorizerConfig {
-    /// `super.users`.
     pub super_users: BTreeSet<Principal>,
-    /// `allow.everyone.if.no.acl.found`.
     pub allow_everyone_if_no_acl_found: bool,
 }
 
 /// Reads the authorizer settings. An unsupported authorizer is an error, because ignoring it would
 /// grant access to everyone.
+// RENAME authorizer read_authorizer
 pub(crate) fn authorizer(
     read: &SettingsReader<'_, '_>,
     is_zookeeper_mode: bool,
@@ -106,6 +109,7 @@ fn super_users(
 mod tests {
     use crate::{BrokerConfig, Properties};
 
+    // RENAME check parse_config
     fn check(text: &str) -> Result<BrokerConfig, String> {
         let properties = Properties::parse(text).expect("well formed");
         let checked = BrokerConfig::from_properties(&properties, "box");

@@ -8,9 +8,7 @@ use crate::read::SettingsReader;
 /// The `password.encoder.*` settings.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct PasswordEncoderConfig {
-    /// `password.encoder.secret`.
     pub secret: Option<Secret>,
-    /// `password.encoder.old.secret`.
     pub old_secret: Option<Secret>,
     /// `password.encoder.keyfactory.algorithm`.
     pub key_factory: String,
@@ -18,7 +16,6 @@ pub struct PasswordEncoderConfig {
     pub cipher: String,
     /// `password.encoder.key.length`.
     pub key_bits: u32,
-    /// `password.encoder.iterations`.
     pub iterations: u32,
 }
 

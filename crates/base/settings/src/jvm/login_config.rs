@@ -172,6 +172,7 @@ impl<'a> LoginConfig<'a> {
         Ok(())
     }
 
+    // RENAME expand expand_properties
     fn expand(&self, section: &str, mut module: LoginModule) -> Result<LoginModule, ConfigError> {
         for (key, value) in module.options_mut() {
             value.0 = self.options.expand(&value.0).map_err(|cause| {

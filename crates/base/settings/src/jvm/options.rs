@@ -27,10 +27,12 @@ enum Splitting {
 }
 
 /// Only `kafka-server-start.sh` passes this variable.
+// RENAME SERVER_ONLY SERVER_ONLY_VARIABLE
 const SERVER_ONLY: &str = "EXTRA_ARGS";
 
 /// The environment variables that hold JVM options, in the order in which the JVM sees them. The
 /// last definition of a property wins.
+// RENAME VARIABLES OPTION_VARIABLES
 const VARIABLES: [(&str, Splitting); 10] = [
     ("JAVA_TOOL_OPTIONS", Splitting::Java),
     ("JDK_JAVA_OPTIONS", Splitting::Java),

@@ -41,6 +41,7 @@ const fn reject(unless: fn(&str) -> bool, remedy: &'static str) -> Action {
     Action::Reject { unless, remedy }
 }
 
+// RENAME REMOVE REMOVE_REMEDY
 const REMOVE: &str = "Remove the option to run without it";
 const UNSUPPORTED: Action = reject(str::is_empty, REMOVE);
 const PROTOCOLS: Action = reject(

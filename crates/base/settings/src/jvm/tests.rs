@@ -30,6 +30,7 @@ const SASL: &str = "broker.id=1\n\
 const ZOOKEEPER: &str = "broker.id=1\nzookeeper.connect=zk\n";
 
 /// Environment variables, and the content of `/file`.
+// RENAME Host FakeHost
 struct Host<'a>(&'a [(&'a str, &'a str)], &'a str);
 
 impl HostEnvironment for Host<'_> {
@@ -50,15 +51,18 @@ fn parse(text: &str) -> Properties {
     Properties::parse(text).expect("properties")
 }
 
+// RENAME join join_errors
 fn join(errors: &[ConfigError]) -> String {
     let lines: Vec<String> = errors.iter().map(ToString::to_string).collect();
     lines.join("\n")
 }
 
+// RENAME apply apply_options
 fn apply(settings: &str, options: &str, file: &str) -> AppliedJvmOptions {
     apply_jvm_options(&parse(settings), &Host(&[("KAFKA_OPTS", options)], file))
 }
 
+// RENAME start server_config
 fn start(settings: &str, options: &str, file: &str) -> Result<BrokerConfig, String> {
     let applied = apply(settings, options, file);
     if !applied.errors.is_empty() {
@@ -68,6 +72,7 @@ fn start(settings: &str, options: &str, file: &str) -> Result<BrokerConfig, Stri
     config.map(|(config, _)| config).map_err(|it| join(&it))
 }
 
+// RENAME client client_properties
 fn client(settings: &str, options: &str, file: &str) -> Result<Properties, String> {
     let host = Host(&[("KAFKA_OPTS", options), ("PASSWORD", "hunter2")], file);
     resolve_client(&parse(settings), &host).map_err(|errors| join(&errors))

@@ -6,6 +6,7 @@ use super::*;
 use crate::broker::dynamic_security::tests::with_security;
 use crate::{BrokerConfig, Properties, SigningKeys};
 
+// RENAME NODE BASE_PROPERTIES
 const NODE: &str = "listeners=CLIENTS://:9092,INSIDE://:9094\n\
                     listener.security.protocol.map=CLIENTS:SASL_PLAINTEXT,INSIDE:PLAINTEXT\n\
                     inter.broker.listener.name=INSIDE\n";
@@ -22,6 +23,7 @@ const SCRAM: &str = "sasl.enabled.mechanisms=SCRAM-SHA-512\n\
                      listener.name.sasl_plaintext.scram-sha-512.sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule \
                      required username=\"node\" password=\"hunter2\";\n";
 
+// RENAME check parse_config
 fn check(text: &str) -> Result<BrokerConfig, Vec<ConfigError>> {
     let properties = Properties::parse(text).expect("properties");
     BrokerConfig::from_properties(&properties, "box").map(|(config, _)| config)

@@ -1,12 +1,18 @@
 //! Settings that Kafka 3 or 4 removed, and their replacements.
 
+// RENAME ADDRESS ADDRESS_REASON
 const ADDRESS: &str = "Kafka 3 removed it: set listeners instead";
+// RENAME ADVERTISED ADVERTISED_REASON
 const ADVERTISED: &str = "Kafka 3 removed it: set advertised.listeners instead";
+// RENAME FORMAT FORMAT_REASON
 const FORMAT: &str = "Kafka 4 removed it: records are always stored in message format v2";
+// RENAME QUOTAS QUOTAS_REASON
 const QUOTAS: &str = "Kafka 3 removed it: use quotas of users and client ids, which \
                       `kafka-configs` and `highwater quota` set";
+// RENAME SHUTDOWN SHUTDOWN_REASON
 const SHUTDOWN: &str = "Kafka 4 removed it: a broker that stops asks the controller until it has \
                         answered, at most for one session";
+// RENAME TIMESTAMPS TIMESTAMPS_REASON
 const TIMESTAMPS: &str = "Kafka 4 removed it: set log.message.timestamp.before.max.ms and \
                           log.message.timestamp.after.max.ms instead";
 

@@ -94,6 +94,7 @@ fn find_coverage_problems(
 }
 
 /// Returns the problems of one entry: tests that do not exist, and keys that the tests do not set.
+// RENAME check_proof check_coverage_entry
 fn check_proof(
     proof: &Coverage,
     settings: &[&Setting],
@@ -164,6 +165,7 @@ fn problems_for(settings: &[&str], proof: &Coverage) -> Vec<String> {
     find_coverage_problems(&settings, std::slice::from_ref(proof), read)
 }
 
+// RENAME proof coverage_entry
 fn proof(test: &'static [&'static str], keys: &'static [&'static str]) -> Coverage {
     Coverage {
         tests: test,

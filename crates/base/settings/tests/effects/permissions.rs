@@ -2,6 +2,7 @@
 
 use super::proof::{Coverage, static_settings};
 
+// RENAME PROOFS COVERAGE
 pub(super) const PROOFS: &[Coverage] = &[static_settings(
     &[
         "crates/highwater/tests/permissions.rs::acls_allow_and_deny_client_operations",

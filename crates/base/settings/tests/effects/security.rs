@@ -3,6 +3,7 @@
 use super::Level::{File, OneBroker};
 use super::proof::{Coverage, static_settings};
 
+// RENAME PROOFS COVERAGE
 pub(super) const PROOFS: &[Coverage] = &[
     Coverage {
         tests: &[

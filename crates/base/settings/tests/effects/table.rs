@@ -6,17 +6,25 @@
 
 use super::proof::{Coverage, dynamic_settings, static_settings, topic_overrides};
 
+// RENAME TOPICS TOPICS_TEST
 const TOPICS: &str =
     "testing/simulator/tests/effects/topics.rs::topic_settings_apply_from_every_config_source";
+// RENAME COMPACTED COMPACTION_TEST
 const COMPACTED: &str = "testing/simulator/tests/effects/compaction.rs::compaction_settings_apply_from_every_config_source";
+// RENAME CLEANER CLEANER_TEST
 const CLEANER: &str = "testing/simulator/tests/effects/compaction.rs::log_cleaner_settings_apply_from_every_config_source";
+// RENAME MINIMUM MIN_ISR_TEST
 const MINIMUM: &str =
     "testing/simulator/tests/effects/replication.rs::min_isr_applies_from_every_config_source";
+// RENAME UNCLEAN UNCLEAN_ELECTION_TEST
 const UNCLEAN: &str = "testing/simulator/tests/effects/replication.rs::unclean_election_setting_applies_from_every_config_source";
+// RENAME LIMITS CONNECTION_LIMITS_TEST
 const LIMITS: &str = "testing/simulator/tests/effects/dynamic_configs.rs::connection_limits_apply_from_every_config_source";
 
+// RENAME DRIVER NETWORK_SETTINGS_TEST
 const DRIVER: &str = "crates/highwater/src/server/wiring.rs::network_settings_are_passed_to_driver";
 
+// RENAME PROOFS COVERAGE
 pub(super) const PROOFS: &[Coverage] = &[
     topic_overrides(
         &[TOPICS],

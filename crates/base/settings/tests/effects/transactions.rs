@@ -2,6 +2,7 @@
 
 use super::proof::{Coverage, dynamic_settings, static_settings};
 
+// RENAME PROOFS COVERAGE
 pub(super) const PROOFS: &[Coverage] = &[
     static_settings(
         &[

@@ -184,6 +184,7 @@ impl PatternIndex {
     }
 }
 
+// RENAME principal parse_principal
 fn principal(record: &AccessControlEntryRecord) -> Option<Principal> {
     record.principal.as_str().parse().ok()
 }

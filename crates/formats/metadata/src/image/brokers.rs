@@ -47,14 +47,12 @@ impl FeatureRange {
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct BrokerRegistration {
-    /// `node.id`.
     pub id: BrokerId,
     /// Identifies this registration. The broker includes it in its requests, and stale epochs are
     /// rejected (KIP-903).
     pub epoch: BrokerEpoch,
     /// Identifies the broker process that registered.
     pub incarnation_id: IncarnationId,
-    /// `broker.rack`.
     pub rack: Option<Arc<str>>,
     /// Advertised endpoints. As in Kafka, the first is the inter-broker listener.
     pub endpoints: Vec<Endpoint>,
@@ -84,17 +82,17 @@ impl BrokerRegistration {
     }
 
     /// Returns whether a replica in `directory` is available. Placeholder IDs, which mean that the
-    /// directory is not known yet, count as online. [`LOST_DIRECTORY`] does not.
+    /// directory is not known yet, count as online. [`LOST_DIRECTORY`] counts as offline.
     #[must_use]
     pub fn has_online_directory(&self, directory: DirectoryId) -> bool {
         if directory.is_reserved() {
             return directory != LOST_DIRECTORY;
         }
-        // A running broker has an online directory, so an empty list means it reports no IDs.
+        // A running broker has an online directory, so an empty list means that it does not report
+        // IDs.
         self.log_dirs.is_empty() || self.log_dirs.contains(&directory)
     }
 
-    /// Returns the endpoint of the listener `name`.
     #[must_use]
     pub fn endpoint(&self, name: &str) -> Option<&Endpoint> {
         self.endpoints
@@ -129,7 +127,6 @@ pub const LOST_DIRECTORY: DirectoryId = DirectoryId::from_u128(2);
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ControllerRegistration {
-    /// `node.id`.
     pub id: BrokerId,
     /// Identifies the controller process that registered.
     pub incarnation_id: IncarnationId,

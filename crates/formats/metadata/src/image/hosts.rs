@@ -21,7 +21,6 @@ pub struct AddressRange {
     prefix_len: u8,
 }
 
-/// The error returned when a CIDR range cannot be parsed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum ParseRangeError {
     /// The part before the slash is not an IP address.

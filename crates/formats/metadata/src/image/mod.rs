@@ -196,7 +196,6 @@ impl Image {
         self.next_producer_id
     }
 
-    /// Returns the ACLs, SCRAM credentials, delegation tokens and client quotas.
     #[must_use]
     pub fn security_and_quotas(&self) -> &SecurityAndQuotas {
         &self.security_and_quotas

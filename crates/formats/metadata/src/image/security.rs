@@ -15,7 +15,6 @@ pub type QuotaEntity = Vec<(Arc<str>, Option<Arc<str>>)>;
 /// Security and quota metadata, keyed by the fields that later records use to update or remove it.
 #[derive(Clone, PartialEq, Debug, Default)]
 pub struct SecurityAndQuotas {
-    /// ACLs by ID.
     pub access_control_entries: SortedMap<Uuid, Arc<AccessControlEntryRecord>>,
     /// The same ACLs, indexed for authorization.
     pub access_control: AccessControl,

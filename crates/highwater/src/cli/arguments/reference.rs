@@ -9,6 +9,7 @@ use clap::{Arg, ArgAction, Command, CommandFactory as _};
 
 use super::Arguments;
 
+// RENAME PATH REFERENCE_PATH
 const PATH: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/commands.md");
 
 fn render_page() -> String {
@@ -56,6 +57,7 @@ fn add_section(blocks: &mut Vec<String>, command: &Command, heading: &str) {
 }
 
 /// Returns the text that the help prints after the options, without the examples.
+// RENAME notes help_notes
 fn notes(command: &Command) -> Option<String> {
     let text = command.get_after_help()?.to_string();
     let notes = text.split("Examples:").next()?.trim_end();
@@ -92,6 +94,7 @@ fn render_row(argument: &Arg) -> String {
     format!("| `{short}{argument}` | {description} |")
 }
 
+// RENAME value render_value
 fn value(value: &PossibleValue) -> String {
     format!("`{}`", value.get_name())
 }

@@ -57,7 +57,6 @@ pub(crate) fn run(
     print_results(&results, &after, output)
 }
 
-/// Looks up a partition in the topic descriptions.
 fn find_partition<'a>(
     name: &PartitionName,
     topics: &'a [TopicState],
@@ -73,6 +72,7 @@ fn needs_election(kind: ElectionKind, state: &PartitionState) -> bool {
     }
 }
 
+// RENAME loss_not_accepted loss_not_accepted_error
 fn loss_not_accepted(needed: &BTreeSet<PartitionName>) -> Failure {
     let names: Vec<String> = needed.iter().take(3).map(ToString::to_string).collect();
     let more = if needed.len() > 3 { ", …" } else { "" };
@@ -124,6 +124,7 @@ fn check_loss(
     Ok(())
 }
 
+// RENAME dry_run print_dry_run
 fn dry_run(
     kind: ElectionKind,
     needed: &BTreeSet<PartitionName>,

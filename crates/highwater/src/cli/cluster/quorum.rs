@@ -81,7 +81,7 @@ impl QuorumStatus {
         current.checked_sub(quorum.voters.len() / 2 + 1)
     }
 
-    /// Formats [`Self::failures_tolerated`] as a line.
+    /// Formats [`Self::failures_tolerated`] as a line of output.
     pub(super) fn tolerance_as_text(&self) -> String {
         let is_known = matches!(self, Self::NoController) || self.has_fetch_times();
         let count = match self.failures_tolerated() {

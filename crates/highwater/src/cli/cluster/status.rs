@@ -44,7 +44,7 @@ pub(super) enum Verdict {
 #[derive(Debug, Default)]
 pub(super) struct Findings {
     problems: Vec<String>,
-    /// Queries that failed.
+    // RENAME unknown failed_queries
     unknown: Vec<String>,
     is_denied: bool,
     /// Checks that this cluster does not support. They do not affect the verdict: a cluster must
@@ -66,6 +66,7 @@ impl Findings {
     }
 
     /// The findings that prevent a healthy verdict.
+    // RENAME lines blocking_findings
     pub(super) fn lines(&self) -> Vec<&str> {
         let lines = self.problems.iter().chain(&self.unknown);
         lines.map(String::as_str).collect()
@@ -251,7 +252,7 @@ impl ClusterStatus {
     }
 }
 
-/// Marks a broker as fenced if any broker reports it as fenced. The broker that returned the list
+/// Marks a broker as fenced if any broker reports it as fenced. The broker that returned `members`
 /// may have stale metadata, and may not know that it is fenced itself.
 fn mark_fenced(members: &mut [RegisteredBroker], reports: &BrokerReports) {
     for member in members {

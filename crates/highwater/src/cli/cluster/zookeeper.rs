@@ -9,9 +9,10 @@ use settings::{BrokerConfig, Properties};
 
 use crate::cli::zookeeper_client;
 
-/// Timeout for connecting to ZooKeeper.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
+// RENAME CONNECT CONNECT_KEY
 const CONNECT: &str = "zookeeper.connect";
+// RENAME SESSION_TIMEOUT SESSION_TIMEOUT_KEY
 const SESSION_TIMEOUT: &str = "zookeeper.session.timeout.ms";
 
 /// The ZooKeeper address and session timeouts of a cluster.

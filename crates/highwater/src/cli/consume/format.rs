@@ -7,7 +7,6 @@ use serde_json::{Map, Value, json};
 
 use crate::cli::Failure;
 
-/// A parsed output format.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Format {
     /// One JSON object per line.
@@ -83,7 +82,6 @@ impl Format {
         Ok(Self::Parts(parts))
     }
 
-    /// Prints one record.
     pub(crate) fn write(
         &self,
         out: &mut impl Write,
@@ -132,6 +130,7 @@ impl Part {
     }
 }
 
+// RENAME unknown_sequence unknown_sequence_error
 fn unknown_sequence(prefix: char, letter: Option<char>) -> Failure {
     let suffix = letter.map_or_else(String::new, String::from);
     Failure::usage(format!(
@@ -183,6 +182,7 @@ mod tests {
     use records::{Record, RecordHeader};
     use types::{Offset, Timestamp};
 
+    // RENAME fetched fetched_record
     fn fetched(value: &'static [u8]) -> FetchedRecord {
         let header = RecordHeader {
             key: Bytes::from_static(b"h"),
@@ -201,6 +201,7 @@ mod tests {
         }
     }
 
+    // RENAME printed format_record
     fn printed(format: &Format, value: &'static [u8]) -> String {
         let mut out = Vec::new();
         format

@@ -12,11 +12,13 @@ use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use super::format::Format;
 
 /// Maximum size of one write. A writable pipe accepts this much without blocking (`PIPE_BUF`).
+// RENAME WRITE_MAX WRITE_BYTES_MAX
 const WRITE_MAX: usize = 4096;
 
 /// An output that can be polled.
 pub(super) trait Sink: Write {
     /// Waits until the output is writable. Returns `false` on timeout.
+    // RENAME wait wait_until_writable
     fn wait(&mut self, timeout: Duration) -> io::Result<bool>;
 
     /// Returns `false` if the output is a pipe whose read end is closed.
@@ -108,7 +110,7 @@ impl<'c, S: Sink> Printer<'c, S> {
         self.out.has_reader()
     }
 
-    /// Returns whether the record limit has been reached.
+    // RENAME is_full is_limit_reached
     pub(super) fn is_full(&self) -> bool {
         self.remaining == 0
     }
@@ -161,8 +163,8 @@ impl<'c, S: Sink> Printer<'c, S> {
         Ok(())
     }
 
-    /// Returns the end of the next write, which is a record boundary if one is within `WRITE_MAX`
-    /// bytes.
+    /// Returns the end of the next write, which is a record boundary if one is within
+    /// `WRITE_BYTES_MAX` bytes.
     fn next_write_end(&self) -> usize {
         let limit = self.text.len().min(self.written + WRITE_MAX);
         let ends = self.pending.iter().map(|pending| pending.end);
@@ -216,6 +218,7 @@ mod tests {
 
     /// A fake pipe that accepts `space` more bytes, and has no reader once `closed` is set.
     #[derive(Default)]
+    // RENAME Pipe FakePipe
     struct Pipe {
         text: Vec<u8>,
         space: usize,
@@ -248,6 +251,7 @@ mod tests {
         }
     }
 
+    // RENAME fetched fetched_records
     fn fetched(values: &[&str]) -> Vec<FetchedRecord> {
         let records = (0..).zip(values).map(|(offset, value)| FetchedRecord {
             partition: 3,

@@ -19,6 +19,7 @@ pub(super) const DEFAULT_PORT: u16 = 9092;
 const DEFAULT_BROKERS: u16 = 3;
 /// Number of voters. A cluster with fewer brokers uses a single voter, because two voters cannot
 /// tolerate a failure either.
+// RENAME VOTERS VOTER_COUNT
 const VOTERS: u16 = 3;
 const PROPERTIES_FILE: &str = "server.properties";
 
@@ -31,7 +32,6 @@ pub(super) struct BrokerLayout {
 }
 
 impl BrokerLayout {
-    /// Returns the path of the properties file.
     pub(super) fn properties_file(&self) -> PathBuf {
         self.directory.join(PROPERTIES_FILE)
     }
@@ -48,7 +48,8 @@ pub(super) struct Layout {
     directory: PathBuf,
     /// `None` if the data directory is kept on exit.
     temporary: Option<TemporaryDirectory>,
-    /// The ZooKeeper port, or `None` in KRaft mode.
+    /// `None` in KRaft mode.
+    // RENAME zookeeper zookeeper_port
     pub(super) zookeeper: Option<u16>,
     /// Set if the cluster uses TLS and SASL.
     pub(super) secure: Option<SecurityFiles>,
@@ -111,7 +112,6 @@ impl Layout {
         })
     }
 
-    /// Returns the root directory of the cluster.
     pub(super) fn directory(&self) -> &Path {
         &self.directory
     }
@@ -134,6 +134,7 @@ impl Layout {
     }
 
     /// Returns the brokers' log files as a comma-separated list.
+    // RENAME logs log_file_list
     pub(super) fn logs(&self) -> String {
         let logs: Vec<_> = self.brokers.iter().map(BrokerLayout::log_file).collect();
         let logs: Vec<_> = logs.iter().map(|log| log.display().to_string()).collect();

@@ -151,6 +151,7 @@ fn supervise(nodes: &mut Nodes, stop: &StopSignal, output: &Output) -> Result<()
 }
 
 /// Returns a channel that receives a message for each line of standard input.
+// RENAME enter_presses watch_enter_key
 fn enter_presses() -> Receiver<()> {
     let (sender, receiver) = channel();
     thread::spawn(move || {

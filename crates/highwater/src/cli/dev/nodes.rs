@@ -25,10 +25,10 @@ struct Node {
     process: Option<Child>,
 }
 
-/// A broker whose process is running.
 pub(super) struct RunningBroker {
     pub(super) id: u16,
     pub(super) port: u16,
+    // RENAME process process_id
     pub(super) process: u32,
 }
 
@@ -45,10 +45,10 @@ impl Node {
 #[derive(Debug)]
 pub(super) struct Nodes(Vec<Node>);
 
-/// A broker process that has exited.
 #[derive(Debug)]
 pub(super) struct ExitedBroker {
     layout: BrokerLayout,
+    // RENAME process process_id
     process: u32,
     status: ExitStatus,
 }

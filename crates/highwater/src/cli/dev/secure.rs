@@ -28,6 +28,7 @@ pub(super) struct SecurityFiles {
 }
 
 impl SecurityFiles {
+    // RENAME at in_directory
     fn at(directory: &Path) -> Self {
         Self {
             client: directory.join("client.properties"),

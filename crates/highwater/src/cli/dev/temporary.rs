@@ -9,6 +9,7 @@ use rustix::io::FdFlags;
 
 const PREFIX: &str = "highwater-dev-";
 /// A file that stays locked while the process or any of its children is running.
+// RENAME LOCK LOCK_FILE
 const LOCK: &str = "lock";
 
 /// A locked temporary directory.

@@ -20,7 +20,6 @@ pub(crate) struct PartitionSnapshot {
     pub(crate) replicas: BTreeMap<i32, ReplicaSnapshot>,
 }
 
-/// The collected state of one replica.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct ReplicaSnapshot {
     pub(crate) status: BrokerStatus,
@@ -72,6 +71,7 @@ impl PartitionSnapshot {
 
     /// Returns whether a live broker with a working log directory has marked its replica as
     /// offline, to prevent it from becoming leader.
+    // RENAME is_withdrawn is_taken_offline
     pub(crate) fn is_withdrawn(&self, broker: i32) -> bool {
         let has_log = self.log(broker).is_some() || !self.problems(broker).is_empty();
         has_log && self.is_live(broker) && self.state.offline.contains(&broker)
@@ -100,7 +100,8 @@ impl PartitionSnapshot {
         self.is_live(broker) && !self.state.offline.contains(&broker)
     }
 
-    /// Returns whether a replica is in the ISR or ELR, and therefore has all committed records.
+    /// A replica in the ISR or ELR has all committed records.
+    // RENAME is_complete is_in_isr_or_elr
     pub(crate) fn is_complete(&self, broker: i32) -> bool {
         self.state.in_sync.contains(&broker) || self.state.eligible.contains(&broker)
     }

@@ -22,7 +22,6 @@ use super::output::{self, Output};
 use super::{Failure, partition_names};
 use facts::{BrokerStatus, PartitionSnapshot, ProbeError, ReplicaSnapshot};
 
-/// Timeout for querying one replica.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(3);
 
 pub(crate) fn run(

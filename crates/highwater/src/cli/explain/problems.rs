@@ -42,6 +42,7 @@ fn leader_verdict(facts: &PartitionSnapshot) -> Option<&'static str> {
 }
 
 /// Returns whether a failed query indicates a faulty replica, rather than just missing information.
+// RENAME is_rejection indicates_faulty_replica
 fn is_rejection(error: &ProbeError) -> bool {
     match error {
         ProbeError::DirectoryFailed(_) | ProbeError::NoReplica | ProbeError::Rejected(_) => true,

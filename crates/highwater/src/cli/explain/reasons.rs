@@ -34,7 +34,6 @@ pub(crate) struct Candidate {
 /// A replica's eligibility for leadership, ordered from best to worst.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) enum Eligibility {
-    /// The current leader.
     Leader,
     /// Online and in the ISR or ELR, so a clean election can choose it.
     Ready,
@@ -52,7 +51,8 @@ pub(crate) enum Eligibility {
 /// The records that electing a replica would discard, estimated from the reachable logs.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(crate) struct EstimatedLoss {
-    /// The lost offset range, `from..to`, in the replica log that would lose the most records.
+    /// The lost offset range, `from..to`, in the log of the replica that would lose the most
+    /// records.
     pub(crate) from: i64,
     pub(crate) to: i64,
     /// The broker that hosts that log, or `None` if no reachable log has more records than the
@@ -127,6 +127,7 @@ pub(crate) fn explain(facts: &PartitionSnapshot) -> Explanation {
     }
 }
 
+// RENAME replicas_are format_replicas_subject
 fn replicas_are(ids: &[i32]) -> String {
     match ids {
         [] => "no replica is".to_owned(),

@@ -19,6 +19,7 @@ const LOSS_LINE: &str = "at.ms=1000 partition=orders-3 topic.id=AAAAAAAAAAAAAAAA
 
 /// Returns a partition with replicas on brokers 1, 2 and 3. A broker without a log is fenced and
 /// unreachable.
+// RENAME facts snapshot_with_logs
 fn facts(leader: i32, in_sync: &[i32], logs: [Option<ReplicaLog>; 3]) -> PartitionSnapshot {
     let mut replicas = BTreeMap::new();
     let mut offline = Vec::new();

@@ -63,6 +63,7 @@ const COLUMNS: [&str; 9] = [
     "size",
 ];
 
+// RENAME rows replica_rows
 fn rows(facts: &PartitionSnapshot) -> Vec<Vec<Value>> {
     let replicas = facts.state.replicas.iter();
     let row = |&id: &i32| {
@@ -88,6 +89,7 @@ fn rows(facts: &PartitionSnapshot) -> Vec<Vec<Value>> {
     replicas.filter_map(row).collect()
 }
 
+// RENAME role role_label
 fn role(facts: &PartitionSnapshot, broker: i32) -> &'static str {
     if facts.state.leader == broker {
         "leader"
@@ -102,6 +104,7 @@ fn role(facts: &PartitionSnapshot, broker: i32) -> &'static str {
     }
 }
 
+// RENAME state state_label
 fn state(replica: &ReplicaSnapshot) -> String {
     let status = match replica.status {
         BrokerStatus::Live => "live",
@@ -192,7 +195,6 @@ fn describe_candidate(facts: &PartitionSnapshot, candidate: &Candidate) -> Strin
     }
 }
 
-/// Describes the estimated loss of an election.
 fn describe_estimated_loss(loss: &EstimatedLoss) -> String {
     let mut text = match (loss.records(), loss.held_by) {
         (0, _) | (_, None) => "no reachable replica has more records".to_owned(),

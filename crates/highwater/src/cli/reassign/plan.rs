@@ -178,6 +178,7 @@ impl<'a> PlanBuilder<'a> {
         }
     }
 
+    // RENAME add count_replica
     fn add(&mut self, broker: i32) {
         *self.counts.entry(broker).or_default() += 1;
     }
@@ -190,6 +191,7 @@ impl<'a> PlanBuilder<'a> {
     }
 
     /// Adds replicas to a partition until it has `replication_factor` of them.
+    // RENAME fill add_missing_replicas
     fn fill(&mut self, partition: &PartitionName, replication_factor: usize) {
         loop {
             let Some(replicas) = self.plan.get(partition) else {
@@ -285,6 +287,7 @@ fn spread_leaders(plan: &mut Plan, targets: &[TargetBroker]) {
 mod tests {
     use super::*;
 
+    // RENAME name partition_name
     fn name(index: i32) -> PartitionName {
         PartitionName {
             topic: "t".to_owned(),
@@ -308,6 +311,7 @@ mod tests {
             .collect()
     }
 
+    // RENAME counts replicas_per_broker
     fn counts(plan: &Plan) -> BTreeMap<i32, usize> {
         let mut counts = BTreeMap::new();
         for &replica in plan.values().flatten() {

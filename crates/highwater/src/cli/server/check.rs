@@ -136,6 +136,7 @@ impl Report {
 const CHANGED_COLUMNS: [&str; 3] = ["key", "value", "default"];
 const KAFKA_COLUMNS: [&str; 3] = ["key", "value", "kafka default"];
 
+// RENAME rows difference_rows
 fn rows(differences: &[Difference]) -> Vec<Vec<Value>> {
     let row = |difference: &Difference| {
         let value = difference.value.as_deref().unwrap_or("(hidden)");
@@ -156,6 +157,7 @@ mod tests {
     use super::*;
 
     /// Checks `text` as a properties file, with `DIR` replaced by a new temporary directory.
+    // RENAME check check_text
     fn check(text: &str) -> (Report, tempfile::TempDir) {
         let dir = tempfile::tempdir().expect("a directory");
         let file = dir.path().join("server.properties");

@@ -166,6 +166,7 @@ mod tests {
     use super::*;
     use crate::cli::fixtures::partition;
 
+    // RENAME described sample_description
     fn described() -> TopicDescription {
         let mut second = partition(-1, &[], &[2, 3]);
         second.index = 1;

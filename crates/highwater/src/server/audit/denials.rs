@@ -1,4 +1,4 @@
-//! Rate limits authorization denials in the node's log. The audit log is not limited.
+//! Rate-limits the authorization denials in the node's log. The audit log is not limited.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Debug;

@@ -10,6 +10,7 @@ use std::path::{Path, PathBuf};
 pub(super) struct AuditFile {
     path: PathBuf,
     /// The open file with its device and inode.
+    // RENAME open open_file
     open: Option<(File, (u64, u64))>,
 }
 
@@ -41,6 +42,7 @@ impl AuditFile {
     }
 
     /// Returns the file at the path, reopening it if it was renamed or removed.
+    // RENAME current current_file
     fn current(&mut self) -> io::Result<&mut File> {
         let identity = |metadata: fs::Metadata| (metadata.dev(), metadata.ino());
         let at_path = fs::metadata(&self.path).map(identity).ok();

@@ -1,8 +1,8 @@
 //! Checks that a proposed dynamic change keeps the connections between nodes working.
 //!
-//! As in Kafka, the current stores of this node represent those of the other nodes. Unlike Kafka, a
-//! node can run with stores that reject its own certificate, so only failures that the change
-//! introduces are reported.
+//! As in Kafka, the other nodes are assumed to have the same stores as this node currently has.
+//! Unlike Kafka, a node can run with stores that reject its own certificate, so only failures that
+//! the change introduces are reported.
 
 use std::time::Duration;
 
@@ -71,6 +71,7 @@ pub(super) fn check_change(
 }
 
 /// Returns the TLS roles (client, server) in which other nodes verify this node's certificate.
+// RENAME roles verified_roles
 fn roles(current: &LoadedStores, config: &TlsConfig, time: UnixTime) -> Vec<Role> {
     if config.uses.accepts {
         let (old, new) = (node_roles(&current.config), node_roles(config));

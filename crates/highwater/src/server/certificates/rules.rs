@@ -36,7 +36,7 @@ pub(super) fn reload(
     let mut stores = current.clone();
     stores.read(store, config)?;
     let configs = build(config, &stores)?;
-    // Check only on a key store reload, so an expired certificate blocks no other reload.
+    // Check only on a key store reload, so that an expired certificate does not block other stores.
     if store == Store::Keys {
         check_node_certificate(config, &stores)?;
     }

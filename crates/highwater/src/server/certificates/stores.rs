@@ -11,7 +11,6 @@ use tls::{Identity, RevocationLists, StoreError, identity, identity_from_pem, tr
 
 use crate::trust;
 
-/// One of the stores of a listener.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Store {
     Keys,

@@ -9,7 +9,9 @@ use std::path::PathBuf;
 use serde_json::{Value, json};
 use settings::{BrokerConfig, SecurityValues};
 
+// RENAME FILE FILE_NAME
 const FILE: &str = ".highwater-security";
+// RENAME VERSION FORMAT_VERSION
 const VERSION: u64 = 1;
 
 /// The saved settings and the path of their file. The file exists only while there are settings.
@@ -53,6 +55,7 @@ impl SavedSettings {
     }
 
     /// Logs that the node starts with the saved settings, if there are any.
+    // RENAME log_use log_if_present
     pub(crate) fn log_use(&self) {
         if !self.listeners.is_empty() {
             tracing::info!(

@@ -8,6 +8,7 @@ use std::os::unix::net::{SocketAddr, UnixDatagram};
 
 /// The variable with the address of the notification socket. It is unset if no service manager
 /// expects notifications.
+// RENAME SOCKET SOCKET_VARIABLE
 const SOCKET: &str = "NOTIFY_SOCKET";
 
 /// A state change to report to the service manager.
@@ -15,7 +16,6 @@ const SOCKET: &str = "NOTIFY_SOCKET";
 pub(crate) enum ServiceState {
     /// The node is serving clients.
     Ready,
-    /// The node is shutting down.
     Stopping,
 }
 
@@ -47,6 +47,7 @@ fn send(socket: &OsStr, state: ServiceState) -> io::Result<()> {
 mod tests {
     use super::*;
 
+    // RENAME received receive_message
     fn received(socket: &UnixDatagram) -> String {
         let mut message = [0; 100];
         let length = socket.recv(&mut message).expect("a message");

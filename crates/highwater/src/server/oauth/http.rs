@@ -9,12 +9,10 @@ use ureq::http::Response;
 use ureq::tls::{Certificate, RootCerts, TlsConfig};
 use ureq::{Agent, Body};
 
-/// Maximum size of a response body.
 const RESPONSE_BYTES_MAX: u64 = 1 << 20;
 /// Default connect and read timeout.
 const DEFAULT_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// The connect and read timeouts of a request.
 #[derive(Clone, Copy, Default)]
 pub(super) struct Timeouts {
     pub(super) connect: Option<Duration>,
@@ -22,6 +20,7 @@ pub(super) struct Timeouts {
 }
 
 /// Returns the root certificates for verifying the server.
+// RENAME roots root_certificates
 fn roots(server: &AuthorizationServer) -> Result<RootCerts, String> {
     let trusted = match &server.truststore {
         Some(path) => {

@@ -23,6 +23,7 @@ const FILE_INTERVAL: Duration = Duration::from_secs(1);
 /// A key set, or the error from loading it.
 type LoadResult = Result<Arc<KeySet>, String>;
 
+// RENAME Entry CachedKeySet
 struct Entry {
     source: SigningKeys,
     newest: Arc<Mutex<LoadResult>>,
@@ -125,6 +126,7 @@ impl Refresher {
     }
 
     /// Reloads the keys from a file. Emptying or deleting the file revokes its keys.
+    // RENAME read reload_file
     fn read(&self, path: &Path) -> Duration {
         let text = std::fs::read(path).map_err(|error| error.to_string());
         let loaded = text.and_then(|text| parse(&text));

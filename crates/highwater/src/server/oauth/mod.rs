@@ -17,6 +17,7 @@ const WARNING_INTERVAL: Duration = Duration::from_secs(60);
 
 /// Exponential backoff between failed requests.
 struct Backoff {
+    // RENAME next next_delay
     next: Duration,
     last_warning: Option<Instant>,
 }

@@ -49,6 +49,7 @@ fn start_server(responses: Vec<(&'static str, String)>) -> (String, JoinHandle<V
     (url, server_thread)
 }
 
+// RENAME KEYS JWKS_BODY
 const KEYS: &str = r#"{"keys":[{"kty":"RSA","kid":"one","n":"AQAB","e":"AQAB"}]}"#;
 
 fn config(keys: &str, tokens: &str) -> BrokerConfig {

@@ -11,6 +11,7 @@ const LENGTH_MAX: usize = 64;
 /// Maximum number of distinct label sets. Clients choose the names, so they must be bounded.
 const LABEL_SETS_MAX: usize = 100;
 /// The label for clients beyond [`LABEL_SETS_MAX`].
+// RENAME OTHERS OVERFLOW_LABEL
 const OTHERS: &str = "others";
 
 /// The name and version of a client library.

@@ -64,6 +64,7 @@ fn bind_problem(host: &str) -> Option<&'static str> {
         .then_some("is not an address of this machine")
 }
 
+// RENAME check check_bootstrap_with
 fn check(
     config: &BrokerConfig,
     machine: impl Fn(&str) -> HostLocation,
@@ -107,6 +108,7 @@ fn check(
 
 /// Returns whether this node has voted for itself or been the leader, as the only controller of a
 /// cluster would have.
+// RENAME has_led has_led_quorum
 fn has_led(config: &BrokerConfig) -> bool {
     let log = config.metadata_log_dir.join("__cluster_metadata-0");
     let state = std::fs::read(log.join("quorum-state")).unwrap_or_default();

@@ -39,6 +39,7 @@ fn report(quorum: Result<Quorum, ClientError>) -> BrokerReport {
     }
 }
 
+// RENAME healthy healthy_report
 fn healthy() -> BrokerReport {
     report(Ok(quorum(&[0, 500, 500])))
 }
@@ -59,10 +60,12 @@ fn status<const N: usize>(reports: [Result<BrokerReport, ClientError>; N]) -> Cl
     }
 }
 
+// RENAME rejected rejection_error
 fn rejected(code: ErrorCode) -> ClientError {
     ClientError::rejected("request", code.code(), None)
 }
 
+// RENAME timeout timeout_error
 fn timeout() -> ClientError {
     ClientError::TimedOut {
         context: "request".to_owned(),
