@@ -16,12 +16,13 @@ use replicas::runtime::sync::Mutex;
 
 /// ID of the [`Output::Defer`] that hands ownership to the background thread. It cannot collide
 /// with a disk job ID, because those start at 1.
+// RENAME HANDOVER HANDOVER_JOB_ID
 pub(crate) const HANDOVER: JobId = JobId(0);
 
 type Task<B> = Box<dyn FnOnce(&B, &mut Context<'_>) + Send>;
 
-/// Tracks who owns the background state and which tasks are waiting for it. Its mutex is a leaf
-/// lock.
+/// Tracks which thread owns the background state and which tasks are waiting for it. No other lock
+/// is acquired while its mutex is held.
 ///
 /// Tasks receive a `&B`. `B` is always the broker; the type parameter lets features queue tasks
 /// without depending on it.
@@ -82,8 +83,8 @@ impl<B> Background<B> {
         }
     }
 
-    /// Completes a handover by running the oldest queued task. Only one task runs per event, so
-    /// that the next task cannot delay this one's outputs.
+    /// Runs the oldest queued task after ownership has passed to the background thread. Only one
+    /// task runs per event, so that the next task cannot delay this one's outputs.
     pub(crate) fn resume(&self, broker: &B, cx: &mut Context<'_>) {
         let task = {
             let mut state = locked(&self.state);

@@ -71,7 +71,6 @@ pub struct BrokerParts {
     pub offline_directories: Vec<OfflineDirectory>,
     /// Advertised listeners that the broker registers with the controller.
     pub endpoints: Vec<Endpoint>,
-    /// IDs and addresses of the controllers.
     pub voters: Vec<Voter>,
 }
 
@@ -139,8 +138,8 @@ fn new_shared(parts: &BrokerParts) -> Shared {
 }
 
 impl Broker {
-    /// Creates a broker from opened log directories. It hosts no replicas until it has received
-    /// metadata. Fails if no log directory is usable.
+    /// Creates a broker that hosts no replicas until it has received metadata. Fails if no log
+    /// directory is usable.
     pub fn new(parts: BrokerParts) -> Result<Self, StartError> {
         if parts.directories.is_empty() {
             let reason =
@@ -338,6 +337,7 @@ impl Broker {
     }
 
     /// Handles one request and runs its effects.
+    // RENAME serve serve_request
     pub(crate) fn serve(
         &self,
         now: Now,
@@ -403,7 +403,6 @@ impl Broker {
     }
 }
 
-/// Handles an expired deadline.
 pub(crate) fn fire_deadline(broker: &Broker, cx: &mut Context<'_>, event: TimerEvent) {
     if event.is_background() {
         broker
@@ -495,7 +494,7 @@ impl LifecycleListener for Broker {
     }
 
     fn on_stopped(&self, cx: &mut Context<'_>) {
-        // A metadata update that is in progress may still open logs and start fetches.
+        // Queue behind any running metadata update, which may still open logs and start fetches.
         self.background.run(self, cx, |broker, cx| {
             broker.replicas.fetcher.stop();
             broker.replicas.close_logs(cx);

@@ -35,6 +35,7 @@ impl MetadataListener for Broker {
 
 /// Publishes `image` and acts on the changes in `delta`. Applying the same image twice has no
 /// further effect.
+// RENAME apply apply_metadata
 fn apply(broker: &Broker, cx: &mut Context<'_>, image: Image, delta: &Delta) {
     assert!(cx.owns_background, "metadata updates are background work");
     let fenced = &broker.discovery.leader_queries.fenced;

@@ -9,7 +9,6 @@ use metrics::{Exposition, metric};
 use crate::broker::Broker;
 
 impl Broker {
-    /// Writes the broker's counters and gauges to `text`.
     pub fn expose(&self, text: &mut Exposition) {
         let image = self.shared.image.load();
         let partitions = self.replicas.partitions.all();

@@ -18,7 +18,9 @@ struct HeldRequest {
 /// Closed until the broker is unfenced for the first time, then permanently open.
 #[derive(Debug, Default)]
 pub(crate) struct StartupGate {
+    // RENAME open is_open
     open: AtomicBool,
+    // RENAME held held_requests
     held: Mutex<Vec<HeldRequest>>,
 }
 

@@ -85,6 +85,7 @@ impl<S: Shard> Coordinator<S> {
         responses
     }
 
+    // RENAME step run_step
     fn step(
         &mut self,
         now: Now,
@@ -98,6 +99,7 @@ impl<S: Shard> Coordinator<S> {
     }
 
     /// Appends all unwritten batches, including any that the shard's callbacks add meanwhile.
+    // RENAME write append_batches
     fn write(&mut self, now: Now, log: &mut impl Log<S>, responses: &mut Responses<S>) {
         while let Some(content) = self.writes.next_unwritten() {
             let appended = match &content {
@@ -130,6 +132,7 @@ impl<S: Shard> Coordinator<S> {
         }
     }
 
+    // RENAME commit commit_batches
     fn commit(&mut self, now: Now, high_watermark: Offset, responses: &mut Responses<S>) {
         while let Some(batch) = self.writes.pop_committed(high_watermark) {
             self.step(now, responses, |shard, step| match &batch.content {

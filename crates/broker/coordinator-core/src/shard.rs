@@ -16,8 +16,8 @@ pub struct Producer {
 pub struct TransactionEnd {
     pub producer: Producer,
     /// Whether the producer epoch was bumped to end the transaction (`transaction.version=2`).
+    // RENAME new_epoch is_epoch_bumped
     pub new_epoch: bool,
-    /// Epoch of the transaction coordinator.
     pub coordinator_epoch: i32,
     pub committed: bool,
 }
@@ -29,7 +29,6 @@ pub struct TransactionEnd {
 /// the next request sees it. No rollback is needed: if leadership is lost before the commit, the
 /// whole shard is dropped and later reloaded from the log.
 pub trait Shard: Sized + Send + 'static {
-    /// A decoded log record.
     type Record: Send + Sync;
     type Response: Send;
 
@@ -116,16 +115,14 @@ pub trait Log<S: Shard> {
     }
 }
 
-/// The result of a successful append.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct AppendedBatch {
     /// Offset that follows the batch's last record.
+    // RENAME end end_offset
     pub end: Offset,
-    /// Whether the batch is already committed.
     pub is_committed: bool,
 }
 
-/// The reason why records were not committed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum WriteFailure {
     /// Too few replicas are in sync. A retry may succeed.

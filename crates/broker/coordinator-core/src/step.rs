@@ -10,6 +10,7 @@ use crate::{Producer, Shard, TransactionEnd};
 pub struct Ticket(pub u64);
 
 /// Computes a response from the shard's state.
+// RENAME ReadResponse ResponseFn
 type ReadResponse<S> = Box<dyn FnOnce(&S) -> <S as Shard>::Response + Send>;
 
 /// A response that has not been sent yet.
@@ -71,6 +72,7 @@ impl<'a, S: Shard> Step<'a, S> {
         self.propose(Content::End(end));
     }
 
+    // RENAME propose queue_batch
     fn propose(&mut self, content: Content<S::Record>) {
         self.writes.propose(self.now.instant, content);
         self.has_appended = true;

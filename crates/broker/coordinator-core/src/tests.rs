@@ -88,6 +88,7 @@ fn offset(records: usize) -> Offset {
     Offset(i64::try_from(records).expect("short"))
 }
 
+// RENAME at at_second
 fn at(seconds: u64) -> Now {
     Now {
         instant: Instant(0) + Duration::from_secs(seconds),

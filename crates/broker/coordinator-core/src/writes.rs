@@ -9,7 +9,7 @@ use types::{Instant, Offset};
 use crate::step::PendingResponse;
 use crate::{AppendedBatch, Producer, Shard, TransactionEnd};
 
-/// The payload of one batch.
+// RENAME Content BatchContent
 pub(crate) enum Content<R> {
     Records(Arc<[R]>),
     InTransaction(Producer, Arc<[R]>),
@@ -30,10 +30,12 @@ impl<R> Clone for Content<R> {
 
 pub(crate) struct Batch<S: Shard> {
     pub(crate) content: Content<S::Record>,
+    // RENAME waiting waiting_responses
     pub(crate) waiting: Vec<PendingResponse<S>>,
     /// Time at which the waiting responses fail with a timeout.
     deadline: Instant,
     /// Offset that follows the batch, or `None` until it has been appended.
+    // RENAME end end_offset
     end: Option<Offset>,
 }
 
@@ -51,6 +53,7 @@ impl<S: Shard> PendingWrites<S> {
         }
     }
 
+    // RENAME propose push_batch
     pub(crate) fn propose(&mut self, now: Instant, content: Content<S::Record>) {
         self.batches.push_back(Batch {
             content,
@@ -61,15 +64,16 @@ impl<S: Shard> PendingWrites<S> {
     }
 
     /// Returns the responses that wait for the newest batch, or `None` if everything is committed.
+    // RENAME last_waiting last_batch_responses
     pub(crate) fn last_waiting(&mut self) -> Option<&mut Vec<PendingResponse<S>>> {
         self.batches.back_mut().map(|batch| &mut batch.waiting)
     }
 
+    // RENAME first_unwritten first_unwritten_index
     fn first_unwritten(&self) -> usize {
         self.batches.partition_point(|batch| batch.end.is_some())
     }
 
-    /// Returns the next batch to append.
     pub(crate) fn next_unwritten(&self) -> Option<Content<S::Record>> {
         let batch = self.batches.get(self.first_unwritten())?;
         Some(batch.content.clone())

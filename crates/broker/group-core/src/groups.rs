@@ -37,6 +37,7 @@ impl Groups {
         }
     }
 
+    // RENAME group group_step
     pub(crate) fn group<'a, 'b>(
         &'a mut self,
         id: &GroupId,
@@ -95,7 +96,6 @@ impl Groups {
         Ok(())
     }
 
-    /// Handles a SyncGroup request.
     pub fn sync(&mut self, ticket: Ticket, request: Sync, step: &mut Step<'_, Self>) {
         if request.group.is_empty() {
             return step.respond_now(ticket, GroupResponse::Sync(Err(GroupError::InvalidGroupId)));
@@ -106,7 +106,6 @@ impl Groups {
         }
     }
 
-    /// Handles a Heartbeat request.
     pub fn heartbeat(&mut self, ticket: Ticket, request: &Heartbeat, step: &mut Step<'_, Self>) {
         let outcome = if request.group.is_empty() {
             Err(GroupError::InvalidGroupId)
@@ -119,7 +118,6 @@ impl Groups {
         step.respond_now(ticket, GroupResponse::Heartbeat(outcome));
     }
 
-    /// Handles a LeaveGroup request.
     pub fn leave(&mut self, ticket: Ticket, request: &Leave, step: &mut Step<'_, Self>) {
         if request.group.is_empty() {
             return step.respond_now(
@@ -317,7 +315,8 @@ impl Shard for Groups {
         }
     }
 
-    /// Only marks the offsets as pending, because readers must see committed state only.
+    /// Marks the offsets as pending without applying them, because readers must see only committed
+    /// state.
     fn on_written(&mut self, records: &[GroupRecord]) {
         self.offsets.mark_pending(records);
     }
@@ -395,8 +394,8 @@ impl Shard for Groups {
     }
 }
 
-/// Responds once this step's records are committed, or immediately if it has none. Membership is
-/// soft state, so the response does not depend on earlier writes.
+/// Responds once this step's records are committed, or immediately if it has none. The response
+/// does not wait for earlier writes, because it depends only on in-memory membership state.
 pub(crate) fn respond_after_own_writes(
     ticket: Ticket,
     response: GroupResponse,

@@ -24,11 +24,10 @@ pub struct CommittedOffset {
     pub topic_id: TopicId,
 }
 
-/// One member in a [`GroupMetadata`].
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct MemberMetadata {
     pub member: MemberId,
-    /// `group.instance.id` of a static member.
+    // RENAME instance instance_id
     pub instance: Option<InstanceId>,
     pub client_id: Arc<str>,
     /// The address that the member joined from.
@@ -104,6 +103,7 @@ impl GroupRecord {
 /// Appends records, split into batches that stay below the log's size limit.
 pub(crate) fn append_in_batches(records: Vec<GroupRecord>, step: &mut Step<'_, Groups>) {
     /// Maximum batch size, well below any reasonable `max.message.bytes`.
+    // RENAME BATCH_BYTES BATCH_BYTES_MAX
     const BATCH_BYTES: usize = 256 * 1024;
     let mut batch = Vec::new();
     let mut bytes = 0;

@@ -17,13 +17,12 @@ pub struct JoinProtocol {
     pub metadata: Bytes,
 }
 
-/// A JoinGroup request.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Join {
     pub group: GroupId,
     /// Empty if the member has no ID yet.
     pub member: MemberId,
-    /// `group.instance.id` of a static member.
+    // RENAME instance instance_id
     pub instance: Option<InstanceId>,
     /// Client ID from the request header, used as the prefix of a new member ID.
     pub client_id: Arc<str>,
@@ -39,7 +38,7 @@ pub struct Join {
     pub requires_known_member_id: bool,
     /// Whether the client can become leader without computing an assignment (KIP-814).
     pub supports_skipping_assignment: bool,
-    /// Randomness for generating a new member ID.
+    // RENAME random member_id_entropy
     pub random: Uuid,
 }
 
@@ -48,7 +47,7 @@ pub struct Join {
 pub struct Sync {
     pub group: GroupId,
     pub member: MemberId,
-    /// `group.instance.id` of a static member.
+    // RENAME instance instance_id
     pub instance: Option<InstanceId>,
     /// The generation from the JoinGroup response.
     pub generation: Generation,
@@ -61,33 +60,29 @@ pub struct Sync {
     pub assignments: Vec<(MemberId, Bytes)>,
 }
 
-/// A Heartbeat request.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Heartbeat {
     pub group: GroupId,
     pub member: MemberId,
-    /// `group.instance.id` of a static member.
+    // RENAME instance instance_id
     pub instance: Option<InstanceId>,
     pub generation: Generation,
 }
 
-/// One member in a [`Leave`] request.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct LeavingMember {
     /// Empty if an administrator removes a static member by its instance ID.
     pub member: MemberId,
-    /// `group.instance.id` of a static member.
+    // RENAME instance instance_id
     pub instance: Option<InstanceId>,
 }
 
-/// A LeaveGroup request.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Leave {
     pub group: GroupId,
     pub members: Vec<LeavingMember>,
 }
 
-/// One offset of a [`Commit`].
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct OffsetToCommit {
     pub topic: TopicName,
@@ -108,7 +103,7 @@ pub struct Commit {
     pub group: GroupId,
     /// Empty if the client is not a group member.
     pub member: MemberId,
-    /// `group.instance.id` of a static member.
+    // RENAME instance instance_id
     pub instance: Option<InstanceId>,
     /// [`Generation::NONE`] if the client is not a group member.
     pub generation: Generation,
@@ -117,7 +112,6 @@ pub struct Commit {
     pub offsets: Vec<OffsetToCommit>,
 }
 
-/// One topic of a [`FetchOffsets`].
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct TopicToFetch {
     pub topic: TopicName,
@@ -126,7 +120,6 @@ pub struct TopicToFetch {
     pub partitions: Vec<PartitionIndex>,
 }
 
-/// An OffsetFetch request.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct FetchOffsets {
     pub group: GroupId,

@@ -8,7 +8,6 @@ use types::{PartitionIndex, TopicName};
 
 use crate::{CommittedOffset, Generation, GroupId, GroupState, InstanceId, MemberId};
 
-/// The reason why a group request was rejected.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum GroupError {
     #[error("The group id is empty; set group.id")]
@@ -92,19 +91,17 @@ impl From<WriteFailure> for GroupError {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct JoinedMember {
     pub member: MemberId,
-    /// `group.instance.id` of a static member.
+    // RENAME instance instance_id
     pub instance: Option<InstanceId>,
     /// The member's metadata for the selected protocol.
     pub metadata: Bytes,
 }
 
-/// The result of a successful JoinGroup request.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct JoinSuccess {
     pub generation: Generation,
     /// The group's protocol type, such as `consumer`.
     pub protocol_type: Option<Arc<str>>,
-    /// The selected protocol.
     pub protocol: Option<Arc<str>>,
     /// The member that computes the assignment.
     pub leader: MemberId,
@@ -115,7 +112,6 @@ pub struct JoinSuccess {
     pub members: Vec<JoinedMember>,
 }
 
-/// The result of a rejected JoinGroup request.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct JoinFailure {
     /// The member ID to retry with, or empty.
@@ -123,12 +119,11 @@ pub struct JoinFailure {
     pub error: GroupError,
 }
 
-/// The result of a successful SyncGroup request.
 #[derive(Clone, PartialEq, Eq, Debug)]
+// RENAME SyncedMember SyncSuccess
 pub struct SyncedMember {
     /// The group's protocol type, such as `consumer`.
     pub protocol_type: Option<Arc<str>>,
-    /// The selected protocol.
     pub protocol: Option<Arc<str>>,
     /// The assignment that the leader computed for this member.
     pub assignment: Bytes,
@@ -138,6 +133,7 @@ pub struct SyncedMember {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct LeaveOutcome {
     pub member: MemberId,
+    // RENAME instance instance_id
     pub instance: Option<InstanceId>,
     /// `None` if the member was removed.
     pub error: Option<GroupError>,
@@ -152,7 +148,6 @@ pub struct PartitionOutcome {
     pub error: Option<GroupError>,
 }
 
-/// The committed offset of one partition.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct FetchedOffset {
     pub partition: PartitionIndex,
@@ -162,14 +157,12 @@ pub struct FetchedOffset {
     pub is_unstable: bool,
 }
 
-/// The committed offsets of one topic.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct FetchedTopic {
     pub topic: TopicName,
     pub partitions: Vec<FetchedOffset>,
 }
 
-/// The response to one group request.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum GroupResponse {
     Join(Result<JoinSuccess, JoinFailure>),
@@ -205,7 +198,6 @@ impl GroupResponse {
     }
 }
 
-/// One entry of a ListGroups response.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ListedGroup {
     pub group: GroupId,
@@ -214,11 +206,10 @@ pub struct ListedGroup {
     pub state: GroupState,
 }
 
-/// One member in a [`DescribedGroup`].
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct DescribedMember {
     pub member: MemberId,
-    /// `group.instance.id` of a static member.
+    // RENAME instance instance_id
     pub instance: Option<InstanceId>,
     pub client_id: Arc<str>,
     /// The address that the member joined from.
@@ -229,7 +220,6 @@ pub struct DescribedMember {
     pub assignment: Bytes,
 }
 
-/// One entry of a DescribeGroups response.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct DescribedGroup {
     pub state: GroupState,

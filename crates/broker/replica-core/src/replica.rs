@@ -62,6 +62,7 @@ pub enum EpochCheck {
 /// The replication state of one partition on this broker.
 #[derive(Clone, Debug)]
 pub struct Replica {
+    // RENAME local local_id
     pub(crate) local: BrokerId,
     pub(crate) offsets: ReplicaOffsets,
     pub(crate) settings: ReplicaSettings,
@@ -127,7 +128,6 @@ impl Replica {
         &self.role
     }
 
-    /// Returns the leader state if this replica is the leader.
     #[must_use]
     pub fn leader(&self) -> Option<&Leader> {
         match &self.role {
@@ -136,7 +136,6 @@ impl Replica {
         }
     }
 
-    /// Returns the follower state if this replica is a follower.
     #[must_use]
     pub fn follower(&self) -> Option<&Follower> {
         match &self.role {
@@ -296,9 +295,9 @@ impl Replica {
         self.advance_high_watermark(now, brokers)
     }
 
-    /// Applies `change` to the offsets. If the effective end offset advances, followers at the
-    /// previous end offset are marked as caught up at `now`, so that idle time does not count as
-    /// lag.
+    /// Applies `change` to the offsets. If the effective end offset advances, followers that had
+    /// reached the previous end offset count as caught up at `now`. Otherwise the time that the
+    /// partition was idle would count as their lag.
     fn advance_end(&mut self, now: Instant, change: impl FnOnce(&mut ReplicaOffsets)) {
         let before = self.effective_end();
         change(&mut self.offsets);

@@ -11,6 +11,7 @@ use crate::*;
 
 const LAG_MAX: Duration = Duration::from_secs(10);
 
+// RENAME ids broker_ids
 fn ids(ids: &[i32]) -> Vec<BrokerId> {
     ids.iter().map(|&id| BrokerId(id)).collect()
 }
@@ -22,6 +23,7 @@ fn at_second(at: u64) -> Instant {
 /// Broker 1's replica of a partition on brokers 1, 2 and 3, whose epochs are 11, 12 and 13.
 struct Fixture {
     replica: Replica,
+    // RENAME alive live_brokers
     alive: BTreeMap<BrokerId, BrokerEpoch>,
     now: Instant,
 }
@@ -86,7 +88,7 @@ impl Fixture {
         })
     }
 
-    /// Handles a fetch from a follower with the given log start offset.
+    // RENAME fetch_from fetch_with_log_start
     fn fetch_from(&mut self, broker: i32, offset: i64, log_start: i64) -> Option<ReplicaEffects> {
         self.handle_fetch(&FollowerFetch {
             broker: BrokerId(broker),
@@ -129,6 +131,7 @@ impl Fixture {
         let _ = self.replica.apply_settings(self.now, settings, &view);
     }
 
+    // RENAME watermark high_watermark
     fn watermark(&self) -> i64 {
         self.replica.offsets().high_watermark.0
     }

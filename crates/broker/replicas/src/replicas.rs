@@ -42,7 +42,7 @@ pub struct Replicas {
     /// A handle for each entry of `directories`. A leaf lock, never held during I/O.
     pub(crate) directory_handles: Mutex<Vec<Option<DirectoryHandle>>>,
     file_cache: Option<Arc<FileCache>>,
-    /// Unusable log directories and their replicas.
+    // RENAME offline offline_directories
     pub offline: OfflineDirectories,
     /// Log directories requested for replicas that do not exist yet.
     pub requested_directories: RequestedDirectories,
@@ -50,9 +50,11 @@ pub struct Replicas {
     pub(crate) slow_disks: ImpairedDirectories,
     pub(crate) slow_appends: SlowAppends,
     /// Directories in which appends have failed for lack of a file descriptor.
+    // RENAME without_descriptors descriptor_shortages
     pub(crate) without_descriptors: ImpairedDirectories,
-    /// Directories whose replicas should not lead because a listener is rejecting all connections.
-    /// While that lasts, this is every directory that holds replicas.
+    /// Directories whose replicas should not lead because a listener rejects all connections. While
+    /// any listener is closed, this includes every directory that holds replicas.
+    // RENAME behind_closed_listener closed_listener_impact
     pub(crate) behind_closed_listener: ImpairedDirectories,
     /// Whether a thread is blocked on a disk.
     pub hung_disks: HungDisks,
@@ -63,6 +65,7 @@ pub struct Replicas {
     pub fetcher: ReplicaFetcher,
     pub throttles: ReplicationThrottles,
     /// Leaders to which the connection has failed.
+    // RENAME unreachable unreachable_leaders
     pub unreachable: UnreachableLeaders,
     /// Leaders that respond to neither fetches nor probes.
     pub leader_probes: LeaderProbes,
@@ -75,6 +78,7 @@ pub struct Replicas {
     /// How long each partition has had a non-empty ELR.
     pub elr_ages: ElrAges,
     pub(crate) disk_jobs: DiskJobs,
+    // RENAME offloaded offloaded_tasks
     pub(crate) offloaded: OffloadedTasks,
     pub(crate) scrubber: Scrubber,
     pub(crate) log_cleaner: LogCleaner,

@@ -32,11 +32,9 @@ pub enum MarkerOutcome {
     Retry,
 }
 
-/// The per-partition results for one marker.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct MarkerResult {
     pub id: TransactionalId,
-    /// The producer ID and epoch of the marker.
     pub producer: Producer,
     pub outcomes: Vec<(TopicPartition, MarkerOutcome)>,
 }
@@ -45,8 +43,10 @@ pub struct MarkerResult {
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct CompletionBacklog {
     /// Number of partitions whose markers must be resent.
+    // RENAME partitions marker_retries
     pub partitions: usize,
     /// Number of transactions whose markers are written but whose completion record is not.
+    // RENAME unrecorded record_retries
     pub unrecorded: usize,
 }
 
@@ -54,6 +54,7 @@ pub struct CompletionBacklog {
 struct PendingCompletion {
     marker: Marker,
     /// Partitions whose marker has not been written yet.
+    // RENAME remaining unwritten_partitions
     remaining: BTreeSet<TopicPartition>,
     /// The remaining partitions whose marker must be resent at `retry_at`.
     to_retry: Vec<TopicPartition>,
@@ -64,13 +65,16 @@ struct PendingCompletion {
 /// All transactions whose outcome is committed but that are not complete yet.
 #[derive(Debug, Default)]
 pub(crate) struct PendingCompletions {
+    // RENAME open by_id
     open: BTreeMap<TransactionalId, PendingCompletion>,
     /// Markers that are ready to be sent.
+    // RENAME due due_markers
     due: Vec<Marker>,
     /// Transactions whose completion record could not be appended, with the time of the next
     /// attempt.
+    // RENAME unrecorded record_retry_times
     unrecorded: BTreeMap<TransactionalId, Instant>,
-    /// Earliest retry time.
+    // RENAME next_retry next_retry_at
     next_retry: Option<Instant>,
 }
 

@@ -79,13 +79,14 @@ pub struct TransactionVersion(pub i16);
 
 impl TransactionVersion {
     /// Clients add each partition explicitly before writing to it, and keep their epoch.
+    // RENAME FIRST INITIAL
     pub const FIRST: Self = Self(0);
     /// Transaction log records have tagged fields.
+    // RENAME TAGGED TAGGED_FIELDS
     pub const TAGGED: Self = Self(1);
     /// The epoch is bumped after every transaction (KIP-890).
     pub const EPOCH_BUMP: Self = Self(2);
 
-    /// Returns whether the epoch is bumped after every transaction.
     #[must_use]
     pub fn bumps_epoch(self) -> bool {
         self >= Self::EPOCH_BUMP

@@ -32,6 +32,7 @@ pub(crate) fn assert_transition(previous: Option<&Transaction>, record: &Transac
 
 /// Checks a state transition. Only an open transaction can be committed, and a prepared outcome
 /// never changes.
+// RENAME is_valid_state is_valid_state_change
 fn is_valid_state(previous: State, next: State) -> bool {
     use State::{CompleteAbort, CompleteCommit, Empty, Ongoing, PrepareAbort, PrepareCommit};
     match previous {
@@ -44,6 +45,7 @@ fn is_valid_state(previous: State, next: State) -> bool {
 
 /// Checks that the epoch never decreases and that the producer ID changes only between
 /// transactions.
+// RENAME is_valid_producer is_valid_producer_change
 fn is_valid_producer(previous: &Transaction, next: &Transaction) -> bool {
     let (old, new) = (previous.producer, next.producer);
     let is_same_id = new.id == old.id && new.epoch >= old.epoch;
@@ -59,6 +61,7 @@ fn is_valid_producer(previous: &Transaction, next: &Transaction) -> bool {
 }
 
 /// Checks that every partition stays in the transaction until all markers are written.
+// RENAME are_valid_partitions is_valid_partition_change
 fn are_valid_partitions(previous: &Transaction, next: &Transaction) -> bool {
     match next.state {
         State::Ongoing => next.partitions.is_superset(&previous.partitions),

@@ -12,10 +12,10 @@ pub struct InitProducer {
     pub timeout_ms: i32,
     /// The producer's current ID and epoch (KIP-360). The request is fenced if another producer has
     /// initialized since.
+    // RENAME expected expected_producer
     pub expected: Option<Producer>,
 }
 
-/// An AddPartitionsToTxn request.
 #[derive(Clone, Debug)]
 pub struct AddPartitions {
     pub id: TransactionalId,
@@ -33,7 +33,6 @@ pub struct VerifyPartitions {
     pub partitions: Vec<TopicPartition>,
 }
 
-/// An EndTxn request.
 #[derive(Clone, Debug)]
 pub struct EndTransaction {
     pub id: TransactionalId,

@@ -5,12 +5,12 @@ use types::TopicPartition;
 
 use crate::Producer;
 
-/// The result of a successful request.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct TransactionSuccess {
     /// The producer's new ID and epoch, or [`Producer::NONE`] if they are unchanged.
     pub producer: Producer,
     /// For a verification request, the partitions that are not part of the transaction.
+    // RENAME missing missing_partitions
     pub missing: Vec<TopicPartition>,
 }
 
@@ -26,7 +26,6 @@ impl TransactionSuccess {
     }
 }
 
-/// The reason why a transaction request failed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum TransactionError {
     /// The timeout is not positive or exceeds `transaction.max.timeout.ms`.

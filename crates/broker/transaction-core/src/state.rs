@@ -32,6 +32,7 @@ const UNUSED_STATE_NAMES: [&str; 2] = ["Dead", "PrepareEpochFence"];
 impl State {
     /// Returns the state's code in the log.
     #[must_use]
+    // RENAME number code
     pub fn number(self) -> i8 {
         let mut states = STATES.iter();
         let entry = states.find(|(state, ..)| *state == self);
@@ -40,6 +41,7 @@ impl State {
 
     /// Returns the state for a code from the log.
     #[must_use]
+    // RENAME from_number from_code
     pub fn from_number(number: i8) -> Option<Self> {
         let mut states = STATES.iter();
         let entry = states.find(|(_, candidate, _)| *candidate == number);
@@ -62,8 +64,8 @@ impl State {
             .chain(UNUSED_STATE_NAMES)
     }
 
-    /// Returns whether `name` is a Kafka transaction state.
     #[must_use]
+    // RENAME is_name is_known_name
     pub fn is_name(name: &str) -> bool {
         Self::names().any(|candidate| candidate == name)
     }

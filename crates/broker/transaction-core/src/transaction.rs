@@ -17,15 +17,18 @@ pub struct Transaction {
     /// the log.
     pub last_epoch: ProducerEpoch,
     /// The producer ID before the last transition.
+    // RENAME previous_id previous_producer_id
     pub previous_id: ProducerId,
     /// The producer ID to use after this transaction, if the current ID's epochs are exhausted.
+    // RENAME next_id next_producer_id
     pub next_id: ProducerId,
     pub timeout_ms: i32,
     pub state: State,
     pub partitions: BTreeSet<TopicPartition>,
-    /// Start time of the transaction.
+    // RENAME started started_at
     pub started: Timestamp,
     /// Time of the last transition.
+    // RENAME updated updated_at
     pub updated: Timestamp,
     /// Transaction version of the client that caused the last transition.
     pub client_version: TransactionVersion,
@@ -46,6 +49,7 @@ const NO_TIMEOUT: i32 = i32::MAX;
 
 impl Transaction {
     /// Creates the state of a transactional ID that has never been used.
+    // RENAME unused new_unused
     pub(crate) fn unused(id: ProducerId) -> Self {
         Self {
             producer: Producer {
@@ -209,6 +213,7 @@ impl Transaction {
     }
 
     /// Returns whether the transaction is open and has exceeded its timeout.
+    // RENAME is_overdue has_timed_out
     pub(crate) fn is_overdue(&self, now: Timestamp) -> bool {
         let deadline = self.started.0.saturating_add(i64::from(self.timeout_ms));
         self.state == State::Ongoing && self.timeout_ms != NO_TIMEOUT && deadline < now.0

@@ -31,6 +31,7 @@ pub struct Transactions {
     ongoing: BTreeSet<TransactionalId>,
     completions: PendingCompletions,
     parked: ParkedRequests,
+    // RENAME ids producer_ids
     ids: Box<dyn ProducerIds>,
     next_timeout_check: Instant,
     next_expiration_check: Instant,
@@ -57,13 +58,11 @@ impl Transactions {
         self.version = version;
     }
 
-    /// Returns whether any markers are ready to be sent.
     #[must_use]
     pub fn has_markers(&self) -> bool {
         self.completions.has_due()
     }
 
-    /// Removes and returns the markers that are ready to be sent.
     pub fn take_markers(&mut self) -> Vec<Marker> {
         self.completions.take_due()
     }
@@ -74,6 +73,7 @@ impl Transactions {
     }
 
     /// Iterates over the transactions that are ongoing or waiting for markers.
+    // RENAME open open_transactions
     pub fn open(&self) -> impl Iterator<Item = &Transaction> {
         let ongoing = self.ongoing.iter().chain(self.completions.ids());
         ongoing.filter_map(|id| self.get(id.as_str()))
@@ -85,7 +85,6 @@ impl Transactions {
         self.completions.backlog()
     }
 
-    /// Returns the metadata of a transactional ID.
     #[must_use]
     pub fn get(&self, id: &str) -> Option<&Transaction> {
         self.by_id.get(id).map(|value| &**value)
@@ -230,6 +229,7 @@ impl Transactions {
     }
 
     /// Handles EndTxn, responding once the outcome is committed to the log.
+    // RENAME end end_transaction
     pub fn end(&mut self, ticket: Ticket, request: &EndTransaction, step: &mut Step<'_, Self>) {
         let decided = match request.version.bumps_epoch() {
             true => self.decide_end(request),
@@ -356,6 +356,7 @@ impl Transactions {
         self.complete(complete.iter(), step);
     }
 
+    // RENAME complete complete_transactions
     fn complete<'a>(
         &self,
         ids: impl Iterator<Item = &'a TransactionalId>,
@@ -390,8 +391,9 @@ impl Transactions {
     /// Resumes the first parked request. AddPartitionsToTxn requests for the same transaction,
     /// which come from different partition leaders, are merged into one record; separate records
     /// built in the same step would overwrite each other. All other requests must retry.
+    // RENAME resume resume_parked
     fn resume(&mut self, id: &TransactionalId, step: &mut Step<'_, Self>) {
-        // The next transaction may already be ending. Its completion resumes the requests.
+        // If the next transaction is already ending, the requests resume when it completes.
         if self.by_id.get(id).is_some_and(|it| it.state.is_ending()) {
             return;
         }
@@ -419,6 +421,7 @@ impl Transactions {
     }
 
     /// Aborts transactions that have exceeded their timeout.
+    // RENAME abort_overdue abort_timed_out
     fn abort_overdue(&mut self, step: &mut Step<'_, Self>) {
         let now = step.now.wall;
         let ongoing = self.ongoing.iter();
@@ -439,6 +442,7 @@ impl Transactions {
         }
     }
 
+    // RENAME fence fence_producer
     fn fence(
         &mut self,
         transaction: &Transaction,
@@ -450,6 +454,7 @@ impl Transactions {
     }
 
     /// Deletes transactional IDs that have been unused for `transactional.id.expiration.ms`.
+    // RENAME expire expire_unused_ids
     fn expire(&mut self, step: &mut Step<'_, Self>) {
         let expiration = i64::try_from(self.settings.expiration.as_millis()).unwrap_or(i64::MAX);
         let unused_since = step.now.wall.0.saturating_sub(expiration);
@@ -470,6 +475,7 @@ impl Transactions {
         }
     }
 
+    // RENAME take_id next_producer_id
     fn take_id(&mut self) -> Result<ProducerId, TransactionError> {
         self.ids.next().ok_or(TransactionError::NoProducerId)
     }

@@ -45,7 +45,7 @@ pub(crate) struct Resource {
 /// Resources that this broker has rejected, keyed by their index in the request.
 pub(crate) type Rejections = BTreeMap<usize, Rejection>;
 
-/// The error for a rejected resource.
+/// The error that this broker returns for one resource of a request.
 #[derive(Debug)]
 pub(crate) struct Rejection {
     /// The name of the broker resource.
@@ -183,7 +183,7 @@ pub(crate) fn alter_configs<R: AlterRequest, B>(
     // values.
     let allowed = (request.access(&shared.image.load()))
         .may(Operation::AlterConfigs, access::Resource::CLUSTER);
-    // The controller rejects duplicate resources, so both entries must be forwarded.
+    // Forward both entries of a duplicate resource, so that the controller rejects them.
     let mut occurrences: BTreeMap<(i8, Text), u32> = BTreeMap::new();
     for Resource { kind, name, .. } in &resources {
         *occurrences.entry((*kind, name.clone())).or_default() += 1;
@@ -269,6 +269,7 @@ fn security_values_to_validate(
 }
 
 /// A request that has not been forwarded yet.
+// RENAME PendingAlter PendingAlterRequest
 struct PendingAlter<R> {
     from: ConnectionInfo,
     to: ReturnAddress,

@@ -18,6 +18,7 @@ use crate::security::listeners::stored::security_values;
 /// which they are stored.
 ///
 /// Reads files and derives keys, so it must not run on a request thread.
+// RENAME validate validate_change
 pub(super) fn validate(
     shared: &Shared,
     security: &ListenerSecurity,

@@ -222,8 +222,8 @@ fn requested_losses(
 }
 
 /// Returns an entry `PARTITION KIND DESCRIPTION` for each problem, if the request contains
-/// [`REPLICA_PROBLEMS_KEY`]. The first entry is empty, and shows the client that the key is
-/// supported.
+/// [`REPLICA_PROBLEMS_KEY`]. An empty entry comes first, so that the client can tell "no problems"
+/// from "key not supported".
 fn requested_problems(
     replicas: &Replicas,
     image: &Image,
@@ -372,6 +372,7 @@ fn is_key_requested(resource: &DescribeConfigsResource, name: &str) -> bool {
 
 /// Describes a stored config of a group or client metrics resource, for which there is no config
 /// definition.
+// RENAME stored_setting describe_stored_setting
 fn stored_setting(key: &str, value: &str) -> SettingDescription {
     SettingDescription {
         name: key.to_owned(),

@@ -48,6 +48,7 @@ pub(crate) enum RequestKind {
 }
 
 /// Builds the client's reply from the controller's response frame.
+// RENAME Respond ReplyBuilder
 type Respond = Box<dyn Fn(Bytes) -> Reply + Send>;
 
 #[derive(Default)]
@@ -66,6 +67,7 @@ struct ForwardedRequest {
     /// The controller's response, and the metadata end offset that this broker must reach before
     /// sending it. The offset is `None` until it has been fetched.
     held_response: Option<(Reply, Option<Offset>)>,
+    // RENAME respond build_reply
     respond: Respond,
 }
 
@@ -274,6 +276,7 @@ impl Forwarding {
 
     /// Releases the responses that are due and resends the requests that found no active
     /// controller.
+    // RENAME resend resend_pending
     pub(crate) fn resend(&self, cx: &mut Context<'_>) {
         self.send_ready_responses(cx);
         let retries: Vec<(u64, EnvelopeRequest, Instant)> = {

@@ -71,6 +71,7 @@ impl<'a> Access<'a> {
 
     /// Returns whether the client has a permission, without recording a denial. Use
     /// [`Access::check`] to reject a request.
+    // RENAME may is_allowed
     pub(crate) fn may(self, operation: Operation, resource: Resource<'_>) -> bool {
         self.access.may(operation, resource)
     }
@@ -87,23 +88,24 @@ impl<'a> Access<'a> {
     }
 
     /// Returns whether the client may perform `operation` on at least one topic.
+    // RENAME may_on_any_topic is_allowed_on_any_topic
     pub(crate) fn may_on_any_topic(self, operation: Operation) -> bool {
         self.access.may_any(operation, ResourceType::Topic)
     }
 
     /// Returns the authorized operations on `resource` as a bit set, indexed by Kafka's
     /// `AclOperation` code.
+    // RENAME operations authorized_operations
     pub(crate) fn operations(self, resource: Resource<'_>) -> i32 {
         self.access.authorized_operations(resource)
     }
 
-    /// Like [`Access::operations`] for the cluster, but empty if the client may not describe the
+    /// Returns the authorized operations on the cluster, or none if the client may not describe the
     /// cluster.
     pub(crate) fn cluster_operations(self) -> i32 {
         self.access.cluster_operations()
     }
 
-    /// Returns a topic lookup that enforces this client's ACLs.
     pub(crate) fn topics(self) -> Topics<'a> {
         Topics(self)
     }
@@ -134,6 +136,7 @@ impl<'a> Topics<'a> {
     }
 
     /// Looks up an internal topic without an ACL check.
+    // RENAME internal internal_topic
     pub(crate) fn internal(self, name: &str) -> Option<&'a Arc<Topic>> {
         self.0.image.topic(name)
     }
@@ -163,6 +166,7 @@ impl<'a> Topics<'a> {
     }
 
     /// Like [`Topics::by_name`], but also fails if the partition does not exist.
+    // RENAME with_partition by_name_and_partition
     pub(crate) fn with_partition(
         self,
         name: &str,

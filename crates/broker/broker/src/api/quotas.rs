@@ -17,12 +17,14 @@ use settings::QuotaWindows;
 use types::{Instant, Principal};
 
 /// Maximum number of clients per quota type that appear in the metrics.
+// RENAME REPORTED_CLIENTS_MAX METRIC_CLIENTS_MAX
 const REPORTED_CLIENTS_MAX: usize = 1000;
 
 /// Limits and usage for one quota type. Its mutex is a leaf lock.
 #[derive(Debug)]
 struct Quota {
     /// Whether any limit is configured. If not, requests skip the lock.
+    // RENAME is_set has_limits
     is_set: AtomicBool,
     usage: Mutex<RateQuota>,
 }
@@ -42,6 +44,7 @@ impl Quota {
         self.is_set.store(is_set, Ordering::Relaxed);
     }
 
+    // RENAME is_set has_limits
     fn is_set(&self) -> bool {
         self.is_set.load(Ordering::Relaxed)
     }
@@ -125,6 +128,7 @@ impl ClientQuotas {
     }
 
     /// Returns whether consumer fetches must call [`ClientQuotas::record_fetch`].
+    // RENAME limits_fetches has_fetch_quota
     pub(crate) fn limits_fetches(&self) -> bool {
         self.fetch.is_set() || self.request_time.is_set()
     }

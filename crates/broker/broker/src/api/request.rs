@@ -20,7 +20,7 @@ use super::quotas;
 pub(crate) struct Request<'a> {
     pub(crate) from: &'a ConnectionInfo,
     pub(crate) to: ReturnAddress,
-    /// Size of the request in bytes.
+    // RENAME bytes size_bytes
     pub(crate) bytes: usize,
     /// Whether the handling time counts towards the client's request time quota.
     pub(crate) counts_toward_time_quota: Cell<bool>,
@@ -93,7 +93,6 @@ impl Request<'_> {
         self.to.reply(response)
     }
 
-    /// Returns the API version of the request.
     pub(crate) fn version(&self) -> i16 {
         self.to.version
     }

@@ -20,8 +20,10 @@ use crate::api::error_map;
 /// Delay between loading steps, which is also how often a lagging high watermark is polled.
 pub(super) const LOAD_STEP_INTERVAL: Duration = Duration::from_millis(10);
 /// Maximum decompressed size of a batch.
+// RENAME INFLATED_BYTES_MAX DECOMPRESSED_BYTES_MAX
 const INFLATED_BYTES_MAX: u64 = 256 << 20;
 
+// RENAME Progress LoadProgress
 pub(super) enum Progress {
     Incomplete,
     Loaded,
@@ -31,8 +33,10 @@ pub(super) enum Progress {
 pub(super) struct ShardLoader<S> {
     shard: S,
     /// Next offset to read, or `None` before the first step.
+    // RENAME next next_offset
     next: Option<Offset>,
     /// Log end offset at the start of the leadership.
+    // RENAME end end_offset
     end: Offset,
 }
 
@@ -49,7 +53,7 @@ impl<S: StoredShard> ShardLoader<S> {
         self.shard
     }
 
-    /// Replays the next chunk of the log.
+    // RENAME advance load_next_chunk
     pub(super) fn advance(
         &mut self,
         cx: &mut Context<'_>,

@@ -40,12 +40,13 @@ pub(crate) trait StoredShard: Shard {
     /// Name of the internal topic.
     const TOPIC: &'static str;
     /// Description of the topic's contents, for log messages.
+    // RENAME CONTENT CONTENT_DESCRIPTION
     const CONTENT: &'static str;
 
     /// Returns the settings for reading and writing the topic.
+    // RENAME storage storage_config
     fn storage(config: &BrokerConfig) -> StorageConfig;
 
-    /// Encodes a record as a key and a value.
     fn encode(record: &Self::Record) -> Result<(Bytes, Option<Bytes>), EncodeError>;
 
     /// Decodes a record. Returns `None` for an unknown record type, which can occur after a
@@ -61,7 +62,6 @@ pub(crate) trait StoredShard: Shard {
         false
     }
 
-    /// Called when topics have been deleted.
     fn topics_deleted(&mut self, _topics: &[TopicName], _step: &mut Step<'_, Self>) {}
 }
 
@@ -170,8 +170,10 @@ trait AnyRuntime {
 }
 
 /// The earliest deadline of all coordinators. They share one timer.
+// RENAME Schedule CoordinatorTimer
 struct Schedule {
     shared: Arc<Shared>,
+    // RENAME next next_deadline
     next: AtomicU64,
 }
 

@@ -44,18 +44,19 @@ impl Unavailable {
 
 /// Builds the reply from a coordinator's result. Returns [`Reply::Later`] while other parts of the
 /// request are outstanding.
+// RENAME Respond ReplyBuilder
 type Respond<A> = Box<dyn FnOnce(Result<A, Unavailable>) -> Reply + Send>;
 
 /// The coordinators for the partitions of one internal topic that this broker leads.
 pub(crate) struct CoordinatorRuntime<S: StoredShard> {
     schedule: Arc<Schedule>,
-    /// Creates the state of an empty partition.
     new_shard: Box<dyn Fn() -> S + Send + Sync>,
     /// A leaf lock.
     partitions: Mutex<BTreeMap<PartitionIndex, Arc<LedPartition<S>>>>,
 }
 
 /// The coordinator of one partition for one leader epoch.
+// RENAME LedPartition PartitionCoordinator
 pub(super) struct LedPartition<S: StoredShard> {
     pub(super) partition: Arc<HostedPartition>,
     leader_epoch: LeaderEpoch,
@@ -126,6 +127,7 @@ fn send_reply(request: RequestId, reply: Reply, out: &mut Vec<Output>) {
 
 /// Returns the partition for a key as Kafka does: the absolute value of Java's `String.hashCode`,
 /// modulo the partition count.
+// RENAME partition_of partition_for_key
 pub(crate) fn partition_of(key: &str, partitions: usize) -> PartitionIndex {
     let hash = key.encode_utf16().fold(0_i32, |hash, unit| {
         hash.wrapping_mul(31).wrapping_add(i32::from(unit))
@@ -147,6 +149,7 @@ impl<S: StoredShard> CoordinatorRuntime<S> {
         }
     }
 
+    // RENAME led_partitions coordinators
     fn led_partitions(&self) -> Vec<Arc<LedPartition<S>>> {
         locked(&self.partitions).values().cloned().collect()
     }
@@ -292,7 +295,7 @@ impl<S: StoredShard> CoordinatorRuntime<S> {
         }
     }
 
-    /// Runs an internal operation (not a client request).
+    // RENAME write run_internal
     fn write(
         &self,
         cx: &mut Context<'_>,
@@ -307,6 +310,7 @@ impl<S: StoredShard> CoordinatorRuntime<S> {
 
     /// Calls the coordinator with a writer for its log, sends the resulting responses and schedules
     /// its next deadline. Returns the reply to the `current` request.
+    // RENAME run call_coordinator
     fn run(
         &self,
         cx: &mut Context<'_>,
@@ -409,6 +413,7 @@ impl<S: StoredShard> CoordinatorRuntime<S> {
 
     /// Loads the next chunk of the partition, and activates the coordinator when loading is
     /// complete.
+    // RENAME load continue_loading
     fn load(&self, cx: &mut Context<'_>, led: &LedPartition<S>) {
         let mut state = locked(&led.state);
         let State::Loading(loading) = &mut *state else {

@@ -14,7 +14,9 @@ use super::metadata::advertised_controller;
 use crate::api::access::OPERATIONS_OMITTED;
 use crate::api::request::Request;
 
+// RENAME BROKERS ENDPOINT_TYPE_BROKER
 const BROKERS: i8 = 1;
+// RENAME CONTROLLERS ENDPOINT_TYPE_CONTROLLER
 const CONTROLLERS: i8 = 2;
 
 pub(crate) fn describe_cluster(

@@ -22,8 +22,9 @@ use crate::api::request::Request;
 use crate::coordinator::partition_of;
 use crate::transactions::availability::{self, RejectedTransactions};
 
-/// Values of the request's `key_type` field.
+// RENAME GROUP KEY_TYPE_GROUP
 const GROUP: i8 = 0;
+// RENAME TRANSACTION KEY_TYPE_TRANSACTION
 const TRANSACTION: i8 = 1;
 /// First version that supports multiple keys per request.
 const BATCHED_VERSION: i16 = 4;
@@ -95,7 +96,6 @@ fn acl_resource(key_type: i8, key: &str) -> Option<Resource<'_>> {
     }
 }
 
-/// Returns the internal topic for a key type.
 pub(crate) fn internal_topic_for(key_type: i8) -> Option<&'static str> {
     match key_type {
         GROUP => Some(CONSUMER_OFFSETS),

@@ -136,9 +136,9 @@ fn describe_broker(broker: &BrokerRegistration, listener: &str) -> Option<Metada
     })
 }
 
-/// Clears the leader of each partition for which this broker is an isolated leader and may have
-/// been replaced. Returns `true` if this broker leads at least one partition in `topics` and all of
-/// them were cleared.
+/// Reports "no leader" for each partition in which this broker is an isolated leader, because it
+/// may have been replaced. Returns `true` if this broker leads at least one partition in `topics`
+/// and is isolated in all of them.
 fn hide_isolated_leaderships(
     shared: &Shared,
     replicas: &Replicas,
@@ -271,7 +271,7 @@ fn error_response(body: &MetadataRequest, error: ErrorCode) -> MetadataResponse 
     }
 }
 
-/// Returns whether the client is authorized to create the topic.
+// RENAME is_creatable may_create_topic
 fn is_creatable(access: Access<'_>, name: &str) -> bool {
     let topic = Resource::topic(name);
     access.may(Operation::Create, Resource::CLUSTER)

@@ -53,6 +53,7 @@ pub(crate) enum Route {
 
 type Handler = fn(&Broker, &mut Context<'_>, &Request<'_>, Body<'_>) -> Reply;
 /// Rewrites a request before it is forwarded, or rejects it with a reply.
+// RENAME Prepare PrepareForwarding
 type Prepare = fn(&Broker, &Request<'_>, Bytes) -> Result<Bytes, Reply>;
 
 fn unchanged(_: &Request<'_>, frame: Bytes) -> Result<Bytes, Reply> {

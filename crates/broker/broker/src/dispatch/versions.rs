@@ -4,15 +4,15 @@ use protocol::{ApiKey, Listener};
 
 use super::apis::{APIS, Api};
 
-/// The supported version range of an API.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct ApiVersionRange {
     pub(crate) api: ApiKey,
+    // RENAME lowest min_version
     pub(crate) lowest: i16,
+    // RENAME highest max_version
     pub(crate) highest: i16,
 }
 
-/// Returns the version ranges of all supported APIs.
 pub(crate) fn supported_versions() -> impl Iterator<Item = ApiVersionRange> {
     APIS.iter().map(|api| stable_range(api.key))
 }

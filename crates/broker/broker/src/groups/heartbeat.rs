@@ -41,7 +41,7 @@ pub(crate) fn heartbeat(
 
 fn build_response(result: Result<GroupResponse, Unavailable>) -> HeartbeatResponse {
     let error_code = match result {
-        // Sessions restart once loading has finished, so no member can expire before then.
+        // Report success: all sessions restart after loading, so no member can expire meanwhile.
         Err(Unavailable::Loading) => ErrorCode::None,
         result => extract_outcome(result, |result| match result {
             GroupResponse::Heartbeat(outcome) => Some(outcome),

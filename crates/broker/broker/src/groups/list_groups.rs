@@ -12,6 +12,7 @@ use crate::api::access::{Operation, Resource};
 use crate::api::request::Request;
 
 /// The only supported group type.
+// RENAME CLASSIC CLASSIC_GROUP_TYPE
 const CLASSIC: &str = "classic";
 
 pub(crate) fn list_groups(

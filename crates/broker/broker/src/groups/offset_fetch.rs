@@ -151,8 +151,8 @@ fn to_batched_group(body: OffsetFetchRequest) -> OffsetFetchRequestGroup {
     }
 }
 
-/// Returns whether the client may describe `topic`. A request for all offsets omits the other
-/// topics.
+/// Returns whether the client may describe `topic`. A request for all offsets omits the topics that
+/// the client may not describe.
 fn may_describe(access: Access<'_>, topic: &TopicName) -> bool {
     access.may(Operation::Describe, Resource::topic(topic.as_str()))
 }

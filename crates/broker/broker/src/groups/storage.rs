@@ -31,7 +31,6 @@ const OFFSET_COMMIT_VERSION: i16 = 4;
 /// Version for offsets with an explicit expiry timestamp. Later versions do not have that field.
 const OFFSET_COMMIT_EXPIRING_VERSION: i16 = 1;
 
-/// Creates the state of an empty partition.
 pub(crate) fn new(config: &BrokerConfig) -> Groups {
     let (group, offsets) = (&config.group, &config.offsets);
     let retention_ms = u64::try_from(offsets.retention_ms).unwrap_or(u64::MAX);

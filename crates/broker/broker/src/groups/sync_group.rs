@@ -14,6 +14,7 @@ use crate::api::request::Request;
 use crate::coordinator::Unavailable;
 
 /// First version that requires the protocol type and name (KIP-559).
+// RENAME PROTOCOL_VERSION PROTOCOL_REQUIRED_VERSION
 const PROTOCOL_VERSION: i16 = 5;
 
 pub(crate) fn sync_group(

@@ -27,6 +27,7 @@ use crate::api::parts::PartitionResult;
 use crate::api::request::Request;
 
 /// Special offset that means the high watermark.
+// RENAME TO_HIGH_WATERMARK HIGH_WATERMARK_OFFSET
 const TO_HIGH_WATERMARK: i64 = -1;
 
 pub(crate) fn delete_records(
@@ -120,8 +121,8 @@ fn delete_from_partition(
         let started = deleted.map(|below| {
             let (condition, epoch) = (AckCondition::Deleted, hosted.replica.leader_epoch());
             let outcome = hosted.complete_or_wait(condition, below, epoch, || {
-                // This must happen under the partition lock. Once that is released, a follower
-                // fetch may complete the wait.
+                // Register the waiter under the partition lock. Once the lock is released, a
+                // follower fetch may complete the wait.
                 pending.open(slot);
                 Waiter::Delete(pending.clone(), slot)
             });
@@ -195,7 +196,7 @@ fn response_template(body: &DeleteRecordsRequest) -> DeleteRecordsResponse {
     }
 }
 
-/// Advances the local log start offset. Returns `offset` with [`TO_HIGH_WATERMARK`] resolved.
+/// Advances the local log start offset. Returns `offset` with [`HIGH_WATERMARK_OFFSET`] resolved.
 fn delete_below(hosted: &mut PartitionState, now: Now, offset: i64) -> Result<Offset, ReadFailure> {
     if !matches!(hosted.replica.role(), Role::Leader(_)) {
         return Err(ReadFailure::NotLeader);

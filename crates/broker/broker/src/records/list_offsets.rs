@@ -53,10 +53,10 @@ fn is_timestamp_supported(version: i16, timestamp: i64) -> bool {
 struct Visibility {
     isolation: Isolation,
     /// Whether a follower also responds, as it does for debugging tools.
+    // RENAME any_replica allows_followers
     any_replica: bool,
 }
 
-/// The reason why an offset lookup failed.
 enum LookupError {
     Read(ReadFailure),
     NotAvailable,
@@ -74,7 +74,6 @@ fn duplicate_partitions(body: &ListOffsetsRequest) -> BTreeSet<(&str, i32)> {
     all.filter(|partition| !seen.insert(*partition)).collect()
 }
 
-/// Builds a partition response without an offset.
 fn error_response(partition: i32, error: ErrorCode) -> ListOffsetsPartitionResponse {
     ListOffsetsPartitionResponse {
         partition_index: partition,

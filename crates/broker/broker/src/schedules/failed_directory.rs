@@ -7,8 +7,8 @@ use types::{Instant, Now, Timestamp};
 use super::partition::fixture_with_records;
 use super::run_single_threaded;
 
-/// If a replica kept fetching, it would rejoin the ISR each time that a heartbeat removed it, and
-/// the controller would never let the broker shut down.
+/// A replica that kept fetching would rejoin the ISR after every removal, and the controller would
+/// never let the broker shut down.
 #[test]
 fn failure_of_last_log_directory_closes_its_replicas() {
     run_single_threaded(|| {

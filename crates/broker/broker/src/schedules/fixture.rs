@@ -36,14 +36,14 @@ use replicas::runtime::deadlines::{Task, TimerEvent};
 pub(super) const LEADER: i32 = 1;
 /// Initial leader epoch of the test partition.
 pub(super) const LEADER_EPOCH: i32 = 0;
-/// Broker ID of the follower.
 pub(super) const FOLLOWER: i32 = 2;
-/// Broker epoch of the follower.
 pub(super) const FOLLOWER_EPOCH: i64 = 102;
 pub(super) const TOPIC_ID: Uuid = Uuid::from_u128(0x7000);
 
 const CONTROLLER: i32 = 9;
+// RENAME EPOCH CONTROLLER_EPOCH
 const EPOCH: ControllerEpoch = ControllerEpoch(1);
+// RENAME DIRECTORY DIRECTORY_ID
 const DIRECTORY: Uuid = Uuid::from_u128(0x1_0000_0000);
 const SETTINGS: &str = "node.id=1\n\
                         process.roles=broker\n\
@@ -78,6 +78,7 @@ impl Clock for FakeEnvironment {
 
 /// Outputs of the broker that a test completes or checks later.
 #[derive(Default)]
+// RENAME Pending PendingOutputs
 pub(super) struct Pending {
     pub(super) calls: Vec<Call>,
     pub(super) flushes: VecDeque<(JobId, Vec<Arc<dyn File>>)>,
@@ -101,6 +102,7 @@ fn time_after(after: Duration) -> Now {
     }
 }
 
+// RENAME broker new_broker
 fn broker(disk: Arc<SimDisk>) -> Broker {
     let properties = Properties::parse(SETTINGS).expect("properties");
     let (config, _) = BrokerConfig::from_properties(&properties, "localhost").expect("settings");
@@ -158,6 +160,7 @@ fn registration_record(id: i32, epoch: i64, incarnation_id: Uuid) -> Record {
     .into()
 }
 
+// RENAME topic topic_records
 pub(super) fn topic(name: &str, id: Uuid) -> [Record; 2] {
     let topic = TopicRecord {
         name: name.into(),
@@ -205,6 +208,7 @@ impl Fixture {
     }
 
     /// Delivers `records` to the broker as committed metadata.
+    // RENAME commit commit_metadata
     pub(super) fn commit(&self, records: &[Record]) {
         let call = self.take_call(Lane::Metadata).expect("a metadata fetch");
         let offset = Offset(self.broker.image().position().offset.0 + 1);
@@ -227,17 +231,14 @@ impl Fixture {
         self.commit(&[change.into()]);
     }
 
-    /// Creates a topic with one partition.
     pub(super) fn create_topic(&self, name: &str) {
         self.commit(&topic(name, Uuid::from_u128(0x8000)));
     }
 
-    /// Deletes the test topic.
     pub(super) fn delete_topic(&self) {
         self.commit(&[RemoveTopicRecord { topic_id: TOPIC_ID }.into()]);
     }
 
-    /// Expires all request deadlines.
     pub(super) fn expire_deadlines(&self) {
         let now = time_after(AFTER_ALL_DEADLINES);
         let mut out = Vec::new();
@@ -387,6 +388,7 @@ impl Fixture {
     }
 
     /// Delivers an event on the calling thread.
+    // RENAME deliver deliver_event
     pub(super) fn deliver(&self, event: Event) {
         self.deliver_at(Duration::ZERO, event);
     }

@@ -23,6 +23,7 @@ use fixture::{FOLLOWER, Fixture, LEADER, LEADER_EPOCH};
 use requests::TestRequest;
 
 /// Number of interleavings per scenario for each scheduler (random and PCT).
+// RENAME INTERLEAVINGS INTERLEAVING_COUNT
 const INTERLEAVINGS: usize = 400;
 /// Bug depth of the PCT scheduler, which bounds the number of forced preemptions.
 const PCT_DEPTH: usize = 3;

@@ -14,6 +14,7 @@ use super::fixture::{Fixture, LEADER, TOPIC_ID, topic};
 use super::requests::{ResponseSummary, TestRequest};
 
 /// Settings of a topic that is compacted as soon as any closed segment is dirty.
+// RENAME COMPACTED COMPACTED_SETTINGS
 pub(super) const COMPACTED: [(&str, &str); 2] = [
     ("cleanup.policy", "compact"),
     ("min.cleanable.dirty.ratio", "0"),
@@ -71,6 +72,7 @@ fn config_record(topic: &str, name: &str, value: &str) -> Record {
 }
 
 /// Builds the metadata record that removes the follower from the ISR.
+// RENAME shrink_isr shrink_isr_record
 fn shrink_isr(topic_id: Uuid) -> Record {
     PartitionChangeRecord {
         topic_id,
@@ -90,6 +92,7 @@ pub(super) fn send(fixture: &Fixture, request: &TestRequest) -> u64 {
 }
 
 /// Sends a request that must complete without waiting.
+// RENAME request send_and_receive
 pub(super) fn request(fixture: &Fixture, request: &TestRequest) -> ResponseSummary {
     fixture.only_response(send(fixture, request), 0)
 }

@@ -18,9 +18,11 @@ use super::fixture::{FOLLOWER, FOLLOWER_EPOCH, TOPIC_ID};
 const PRODUCE_VERSION: i16 = 13;
 const FETCH_VERSION: i16 = 17;
 const METADATA_VERSION: i16 = 12;
+// RENAME OFFSETS_VERSION OFFSET_API_VERSION
 const OFFSETS_VERSION: i16 = 7;
 const GROUP: &str = "group";
 /// Request timeout. It expires only when a test advances the clock.
+// RENAME WAIT_MS TIMEOUT_MS
 const WAIT_MS: i32 = 1_000;
 /// Fetch size limit, larger than any test's data.
 const FETCHED_BYTES_MAX: i32 = 1 << 20;
@@ -138,7 +140,6 @@ impl TestRequest {
         })
     }
 
-    /// Encodes the request.
     pub(super) fn to_bytes(&self) -> Bytes {
         let encoded = match self {
             Self::Produce(request) => encode(PRODUCE_VERSION, request),
@@ -210,6 +211,7 @@ impl TestRequest {
     }
 }
 
+// RENAME fetch fetch_request
 fn fetch(session_id: i32, session_epoch: i32, offsets: &[i64], max_wait_ms: i32) -> FetchRequest {
     let partitions = offsets.iter().map(|offset| FetchPartition {
         partition: 0,
@@ -253,6 +255,7 @@ pub(super) struct ResponseSummary {
     leader: i32,
     batches: Bytes,
     offset: i64,
+    // RENAME session session_id
     session: i32,
 }
 
@@ -266,7 +269,6 @@ impl ResponseSummary {
         self.leader
     }
 
-    /// Size of the fetched records in bytes.
     pub(super) fn record_bytes(&self) -> usize {
         self.batches.len()
     }
@@ -277,6 +279,7 @@ impl ResponseSummary {
     }
 
     /// The offset and key of each fetched record. Panics if a batch is corrupt.
+    // RENAME keys offsets_and_keys
     pub(super) fn keys(&self) -> Vec<(i64, u8)> {
         let mut keys = Vec::new();
         for batch in Batch::split_stored(self.batches()) {
@@ -296,7 +299,7 @@ impl ResponseSummary {
         self.offset
     }
 
-    /// The fetch session ID.
+    // RENAME session session_id
     pub(super) fn session(&self) -> i32 {
         self.session
     }

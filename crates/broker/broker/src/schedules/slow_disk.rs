@@ -22,6 +22,7 @@ use super::partition::{
 };
 use super::run_single_threaded;
 
+// RENAME HIGH_WATERMARKS HIGH_WATERMARK_FILE
 const HIGH_WATERMARKS: &str = "replication-offset-checkpoint";
 const PERIODIC_TASKS: [Task; 7] = [
     Task::Flush,
@@ -153,8 +154,8 @@ fn maintenance_does_not_run_on_the_timer_thread() {
     });
 }
 
-/// Deleting a large topic is slow on all of its brokers at once, so they must not mistake the
-/// deletion for a hung disk.
+/// Deleting a large topic is slow on all of its brokers at the same time. If the deletion held the
+/// directory lock, they would all report a hung disk.
 #[test]
 fn deleted_logs_are_removed_without_locking_directories() {
     run_single_threaded(|| {

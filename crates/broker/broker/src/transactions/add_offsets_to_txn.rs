@@ -69,6 +69,7 @@ fn build_response(version: i16, result: CoordinatorResult) -> AddOffsetsToTxnRes
     )
 }
 
+// RENAME failed error_response
 fn failed(version: i16, error: ErrorCode) -> AddOffsetsToTxnResponse {
     AddOffsetsToTxnResponse {
         error_code: error_code_for_version(version, FENCED_VERSION, error),

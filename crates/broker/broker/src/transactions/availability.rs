@@ -38,10 +38,12 @@ pub(crate) fn check_transaction_support(
 /// Maximum number of transactional IDs that are logged.
 const LOGGED_IDS_MAX: usize = 1000;
 /// Maximum number of characters logged per transactional ID.
+// RENAME ID_CHARS_MAX LOGGED_ID_CHARS_MAX
 const ID_CHARS_MAX: usize = 100;
 /// First FindCoordinator version in which clients show the error message for any error code.
 /// Clients on older versions, including librdkafka, retry forever unless they get an authorization
 /// error.
+// RENAME SHOWS_MESSAGES_VERSION ERROR_MESSAGE_VERSION
 const SHOWS_MESSAGES_VERSION: i16 = 3;
 
 /// Returns a FindCoordinator error code that makes a client of this version fail immediately.
@@ -56,6 +58,7 @@ pub(crate) fn fatal_find_coordinator_error(version: i16) -> ErrorCode {
 /// The rejected transactional IDs that have been logged. Its mutex is a leaf lock.
 #[derive(Debug, Default)]
 pub(crate) struct RejectedTransactions {
+    // RENAME logged logged_ids
     logged: Mutex<BTreeSet<String>>,
 }
 

@@ -9,7 +9,6 @@ use crate::api::error_map;
 use crate::api::request::Request;
 use crate::coordinator::Unavailable;
 
-/// The result of a request to the transaction coordinator.
 pub(super) type CoordinatorResult =
     Result<Result<TransactionSuccess, TransactionError>, Unavailable>;
 

@@ -135,7 +135,6 @@ impl MarkerSender {
         self.report_results(cx, results.collect());
     }
 
-    /// Reports marker results to their coordinators.
     fn report_results(&self, cx: &mut Context<'_>, results: Vec<(Leadership, MarkerResult)>) {
         let mut by_leadership: BTreeMap<Leadership, Vec<MarkerResult>> = BTreeMap::new();
         for (leadership, result) in results {
@@ -162,6 +161,7 @@ fn find_leader(image: &Image, partition: &TopicPartition) -> Result<BrokerId, Ma
     }
 }
 
+// RENAME wire_marker to_wire_marker
 fn wire_marker((leadership, marker): &PendingMarker) -> WritableTxnMarker {
     let mut topics: Vec<WritableTxnMarkerTopic> = Vec::new();
     for partition in &marker.partitions {
@@ -186,6 +186,7 @@ fn wire_marker((leadership, marker): &PendingMarker) -> WritableTxnMarker {
 }
 
 /// The error codes of a response, by producer ID.
+// RENAME Errors ErrorsByProducer
 type Errors = BTreeMap<i64, Vec<PartitionError>>;
 
 struct PartitionError {

@@ -46,7 +46,6 @@ impl ProducerIds {
         locked(&self.state).block.next().map(ProducerId)
     }
 
-    /// Returns whether the current block has IDs left.
     pub(crate) fn has_next(&self) -> bool {
         !locked(&self.state).block.is_empty()
     }
@@ -80,6 +79,7 @@ pub(crate) struct InitProducerId {
 
 impl InitProducerId {
     /// Returns a retriable error for when no IDs are available.
+    // RENAME fail unavailable_reply
     pub(crate) fn fail(&self) -> Reply {
         self.to
             .reply(&failed(ErrorCode::CoordinatorNotAvailable.code()))
@@ -185,6 +185,7 @@ impl ProducerIdAllocator {
         });
     }
 
+    // RENAME on_block on_block_allocated
     fn on_block(
         &self,
         cx: &mut Context<'_>,
@@ -231,6 +232,7 @@ fn success_response(producer: Producer) -> InitProducerIdResponse {
     }
 }
 
+// RENAME failed error_response
 pub(super) fn failed(error_code: i16) -> InitProducerIdResponse {
     InitProducerIdResponse {
         error_code,

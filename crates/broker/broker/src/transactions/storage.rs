@@ -25,7 +25,6 @@ use crate::coordinator::{StorageConfig, StoredShard};
 /// Maximum time that a response waits for its record to be committed.
 const COMMIT_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Creates the state of an empty partition.
 pub(crate) fn new(config: &BrokerConfig, ids: Box<dyn ProducerIds>) -> Transactions {
     let transactions = &config.transactions;
     let settings = TransactionSettings {
@@ -87,6 +86,7 @@ impl StoredShard for Transactions {
     }
 }
 
+// RENAME wire_value to_log_value
 fn wire_value(transaction: &Transaction, has_tags: bool) -> TransactionLogValue {
     let mut topics: Vec<PartitionsSchema> = Vec::new();
     for partition in &transaction.partitions {
@@ -153,6 +153,7 @@ fn decode_transaction(value: TransactionLogValue) -> Option<Transaction> {
 mod tests {
     use super::*;
 
+    // RENAME ongoing ongoing_transaction
     fn ongoing() -> Transaction {
         let partition = |topic, index| TopicPartition {
             topic: TopicName::trusted(topic),

@@ -35,10 +35,13 @@ use crate::groups::offset_commit::offset_to_commit;
 /// First version that identifies topics by ID.
 const TOPIC_ID_VERSION: i16 = 6;
 /// First version in which the group coordinator adds the offsets partition to the transaction.
+// RENAME LEADER_ADDS_VERSION IMPLICIT_ADD_VERSION
 const LEADER_ADDS_VERSION: i16 = 5;
 /// First version that supports `TRANSACTION_ABORTABLE`.
+// RENAME KNOWS_ABORTABLE_VERSION ABORTABLE_ERROR_VERSION
 const KNOWS_ABORTABLE_VERSION: i16 = 4;
 /// First version whose clients retry COORDINATOR_LOAD_IN_PROGRESS.
+// RENAME KNOWS_LOADING_VERSION LOADING_ERROR_VERSION
 const KNOWS_LOADING_VERSION: i16 = 2;
 /// Batches written by a coordinator have no sequence number.
 const NO_SEQUENCE: i32 = -1;

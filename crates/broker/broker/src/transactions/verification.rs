@@ -37,9 +37,11 @@ pub(crate) enum ClientTransactionProtocol {
     /// The client adds partitions to the transaction itself.
     AddsPartitions,
     /// Like `AddsPartitions`, and the client also supports `TRANSACTION_ABORTABLE`.
+    // RENAME KnowsAbortable SupportsAbortable
     KnowsAbortable,
     /// The partition leader adds the partition, and each transaction has its own epoch
     /// (`transaction.version=2`).
+    // RENAME LeaderAdds LeaderAddsPartitions
     LeaderAdds,
 }
 
@@ -51,6 +53,7 @@ pub(crate) struct VerificationRequest {
     pub(crate) producer_epoch: ProducerEpoch,
     /// The partitions that must be in the transaction.
     pub(crate) partitions: Vec<(TopicName, PartitionIndex)>,
+    // RENAME support client_protocol
     pub(crate) support: ClientTransactionProtocol,
 }
 
@@ -66,17 +69,19 @@ pub(crate) enum JobOutcome {
 pub(crate) type RejectedPartitions = BTreeMap<(TopicName, PartitionIndex), ErrorCode>;
 
 /// A request that runs when no verification is in flight for its transactional ID.
+// RENAME Job QueuedRequest
 type Job = Box<dyn FnOnce(&Verifications, &mut Context<'_>) -> JobOutcome + Send>;
 type VerificationCallback =
     Box<dyn FnOnce(&Verifications, &mut Context<'_>, RejectedPartitions) -> Reply + Send>;
 
-/// Tracks in-flight verifications and the requests that wait for them. Also gives resumed requests
-/// access to the replicas.
+/// Tracks in-flight verifications and the requests that wait for them. It holds the replica manager
+/// so that a resumed request can append its records.
 pub(crate) struct Verifications {
     pub(crate) shared: Arc<Shared>,
     pub(crate) replicas: Arc<Replicas>,
     pub(crate) calls: Calls<Self>,
     /// A leaf lock.
+    // RENAME waiting queues
     waiting: Mutex<Queues>,
 }
 
@@ -86,6 +91,7 @@ struct Queues {
     by_transactional_id: BTreeMap<Text, VecDeque<(RequestId, Job)>>,
     /// Verifications that are waiting for their retry backoff.
     retries: BTreeMap<u64, PendingVerification>,
+    // RENAME last_number last_retry_id
     last_number: u64,
 }
 
@@ -195,6 +201,7 @@ impl Verifications {
     }
 
     /// Retries a verification after its backoff.
+    // RENAME resume retry_verification
     pub(crate) fn resume(&self, cx: &mut Context<'_>, number: u64) {
         let pending = locked(&self.waiting).retries.remove(&number);
         let Some(pending) = pending else {
@@ -212,6 +219,7 @@ impl Verifications {
 
     /// Completes the verified request, and then runs the queued ones until one starts another
     /// verification.
+    // RENAME finish finish_verification
     fn finish(
         &self,
         cx: &mut Context<'_>,

@@ -27,6 +27,7 @@ use crate::groups::GroupCoordinator;
 use crate::groups::convert::extract_outcome;
 
 /// First `transaction.version` level in which markers carry a bumped producer epoch.
+// RENAME NEW_EPOCH_VERSION EPOCH_BUMP_VERSION
 const NEW_EPOCH_VERSION: i8 = 2;
 
 pub(crate) fn write_txn_markers(
@@ -82,6 +83,7 @@ pub(crate) fn write_txn_markers(
     }
 }
 
+// RENAME marker to_marker
 fn marker(requested: &WritableTxnMarker) -> Marker {
     Marker {
         producer_id: ProducerId(requested.producer_id),
@@ -135,8 +137,8 @@ impl MarkerWriter<'_> {
         slot: Slot,
     ) -> PartitionResult<ErrorCode> {
         let waiter = || {
-            // This must happen under the partition lock. Once that is released, a follower fetch on
-            // another thread may complete the wait.
+            // Register the waiter under the partition lock. Once the lock is released, a follower
+            // fetch on another thread may complete the wait.
             self.pending.open(slot);
             Waiter::Markers(Arc::clone(self.pending), slot)
         };

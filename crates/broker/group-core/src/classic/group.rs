@@ -53,18 +53,20 @@ impl GroupState {
     }
 }
 
-/// The timer of a rebalance's join phase.
 #[derive(Clone, Copy, Debug)]
+// RENAME JoinWait JoinPhaseTimer
 pub(crate) struct JoinWait {
     pub(crate) until: Instant,
     /// Set only during the first rebalance of an empty group.
     pub(crate) initial: Option<InitialWait>,
 }
 
-/// The initial rebalance delay. While new members keep arriving, it is extended by one `slice` of
-/// time after another until `remaining` is used up.
+/// The initial rebalance delay. While new members keep arriving, the delay is extended in steps of
+/// `increment` until `remaining` is used up.
 #[derive(Clone, Copy, Debug)]
+// RENAME InitialWait InitialDelay
 pub(crate) struct InitialWait {
+    // RENAME slice increment
     pub(crate) slice: Duration,
     pub(crate) remaining: Duration,
 }
@@ -76,6 +78,7 @@ pub(crate) struct Group {
     /// Whether the current rebalance started from the empty state.
     pub(crate) is_initial_rebalance: bool,
     /// Time of the last state change, or `None` if the log does not record it.
+    // RENAME state_since state_changed_at
     pub(crate) state_since: Option<Timestamp>,
     pub(crate) protocol_type: Option<Arc<str>>,
     pub(crate) protocol: Option<Arc<str>>,
@@ -90,7 +93,7 @@ pub(crate) struct Group {
     /// Subscribed topics, or `None` if this is not a consumer group or a subscription cannot be
     /// parsed.
     pub(crate) subscribed_topics: Option<BTreeSet<TopicName>>,
-    /// Whether a member joined during the current slice of the initial rebalance delay.
+    /// Whether a member has joined since the initial rebalance delay was last extended.
     pub(crate) new_member_added: bool,
     pub(crate) join_wait: Option<JoinWait>,
     pub(crate) sync_deadline: Option<Instant>,
@@ -248,6 +251,7 @@ impl Group {
 
     /// Changes a static member's ID from `old` to `new`, keeping its assignment and leadership. The
     /// session is cleared; the pending JoinGroup request that follows keeps the member alive.
+    // RENAME rename_static change_static_member_id
     pub(crate) fn rename_static(&mut self, instance: &InstanceId, old: &MemberId, new: &MemberId) {
         let Some(mut member) = self.members.remove(old) else {
             return;
@@ -260,7 +264,7 @@ impl Group {
         );
         member.id = new.clone();
         member.is_new = false;
-        // The queued timer refers to the old ID.
+        // Reset the session, because its queued timer refers to the old ID.
         member.session = Session {
             deadline: Instant::NEVER,
             timer_at: Instant::NEVER,
@@ -347,6 +351,7 @@ impl Group {
     }
 
     /// Returns whether the group's size limit lets this member join the next generation.
+    // RENAME has_space has_room_for
     pub(crate) fn has_space(&self, member: &MemberId, members_max: usize) -> bool {
         let existing = self.members.get(member);
         match self.state {

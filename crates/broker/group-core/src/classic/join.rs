@@ -186,6 +186,7 @@ impl GroupStep<'_, '_> {
 
     /// Replaces a restarted static member's ID. This causes no rebalance if the group is stable and
     /// the selected protocol is unchanged.
+    // RENAME replace_static replace_static_member
     fn replace_static(
         &mut self,
         ticket: Ticket,

@@ -22,11 +22,13 @@ pub(crate) struct Session {
 
 /// State of a restarted static member whose new ID is not committed yet.
 #[derive(Clone, Debug)]
+// RENAME Replacement MemberReplacement
 pub(crate) struct Replacement {
+    // RENAME old old_id
     pub(crate) old: MemberId,
     /// The member's pending JoinGroup request.
     pub(crate) ticket: Ticket,
-    /// The group leader before the replacement.
+    // RENAME leader previous_leader
     pub(crate) leader: Option<MemberId>,
     pub(crate) supports_skipping_assignment: bool,
 }
@@ -67,7 +69,6 @@ impl Member {
         milliseconds(self.rebalance_timeout_ms)
     }
 
-    /// Returns the member's metadata for a protocol.
     pub(crate) fn metadata(&self, protocol: &str) -> Bytes {
         let supported = self
             .protocols
@@ -85,12 +86,14 @@ impl Member {
     }
 
     /// Returns the member's preferred protocol among `candidates`.
+    // RENAME vote preferred_protocol
     pub(crate) fn vote<'a>(&self, candidates: &BTreeSet<&'a Arc<str>>) -> Option<&'a Arc<str>> {
         self.protocols
             .iter()
             .find_map(|protocol| candidates.get(&protocol.name).copied())
     }
 
+    // RENAME as_joined to_joined_member
     pub(crate) fn as_joined(&self, protocol: &str) -> JoinedMember {
         JoinedMember {
             member: self.id.clone(),
@@ -99,6 +102,7 @@ impl Member {
         }
     }
 
+    // RENAME as_metadata to_metadata
     pub(crate) fn as_metadata(&self, protocol: &str, assignment: Bytes) -> MemberMetadata {
         MemberMetadata {
             member: self.id.clone(),

@@ -265,7 +265,6 @@ impl GroupStep<'_, '_> {
         self.group.remove(id);
     }
 
-    /// Fails the pending requests of all members.
     pub(crate) fn fail_all_members(&mut self, error: GroupError) {
         let members: Vec<MemberId> = self.group.members.keys().cloned().collect();
         for member in &members {

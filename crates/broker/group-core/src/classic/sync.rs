@@ -72,6 +72,7 @@ impl GroupStep<'_, '_> {
     }
 
     /// Appends the leader's assignment. Members receive it only after it is committed.
+    // RENAME assign append_assignment
     fn assign(&mut self, assignments: Vec<(MemberId, Bytes)>) {
         let mut by_member: BTreeMap<MemberId, Bytes> = assignments.into_iter().collect();
         by_member.retain(|member, _| self.group.members.contains_key(member));

@@ -33,14 +33,14 @@ impl Timers {
         self.queue.remove(&(at, timer));
     }
 
-    /// Removes and returns the next expired timer.
+    // RENAME pop pop_expired
     pub(crate) fn pop(&mut self, now: Instant) -> Option<(Instant, Timer)> {
         (self.next() <= now)
             .then(|| self.queue.pop_first())
             .flatten()
     }
 
-    /// Returns the earliest expiry time.
+    // RENAME next next_deadline
     pub(crate) fn next(&self) -> Instant {
         self.queue.first().map_or(Instant::NEVER, |(at, _)| *at)
     }

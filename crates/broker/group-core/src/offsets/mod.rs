@@ -23,6 +23,7 @@ pub(crate) struct OffsetEntry {
     /// Number of writes that are appended but not yet committed.
     pub(crate) writes_pending: u32,
     /// Number of open transactions with an offset for this partition.
+    // RENAME transactions open_transactions
     pub(crate) transactions: u32,
 }
 
@@ -199,7 +200,6 @@ impl OffsetEntry {
     }
 }
 
-/// Returns the tombstone for one offset.
 pub(crate) fn tombstone(
     group: &GroupId,
     topic: &TopicName,
@@ -213,7 +213,6 @@ pub(crate) fn tombstone(
     }
 }
 
-/// Returns tombstones for all offsets of a group.
 pub(crate) fn tombstones(group: &GroupId, offsets: Option<&GroupOffsets>) -> Vec<GroupRecord> {
     let entries = offsets
         .into_iter()

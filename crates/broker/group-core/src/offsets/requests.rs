@@ -105,7 +105,6 @@ impl Groups {
         step.respond(ticket, GroupResponse::EndTransaction(Ok(())));
     }
 
-    /// Handles an OffsetFetch request.
     pub fn fetch_offsets(
         &mut self,
         ticket: Ticket,
@@ -125,7 +124,6 @@ impl Groups {
         }
     }
 
-    /// Handles an OffsetDelete request.
     pub fn delete_offsets(
         &mut self,
         ticket: Ticket,

@@ -7,9 +7,11 @@ use types::{PartitionIndex, ProducerId, TopicName};
 use super::{Offsets, RecordOrigin};
 use crate::{CommittedOffset, GroupId, GroupRecord};
 
+// RENAME Key OffsetKey
 type Key = (GroupId, TopicName, PartitionIndex);
 
 /// The offsets of each open transaction, with the sequence numbers of their records.
+// RENAME Transactions TransactionalOffsets
 pub(super) type Transactions = BTreeMap<ProducerId, BTreeMap<Key, (u64, CommittedOffset)>>;
 
 impl Offsets {

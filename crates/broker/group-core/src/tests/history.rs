@@ -15,7 +15,7 @@ use types::Uuid;
 use super::simulation::*;
 use crate::*;
 
-/// SplitMix64.
+/// A SplitMix64 pseudo-random number generator.
 struct Random(u64);
 
 impl Random {
@@ -143,6 +143,7 @@ impl History {
         self.last_generation = generation;
     }
 
+    // RENAME act step_client
     fn act(&mut self, number: usize) {
         let state = self.clients[number].state.clone();
         match state {

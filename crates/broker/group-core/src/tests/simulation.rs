@@ -73,6 +73,7 @@ impl Log<Groups> for MemoryLog {
 }
 
 impl MemoryLog {
+    // RENAME written last_append
     fn written(&self) -> AppendedBatch {
         AppendedBatch {
             end: offset(self.records.len()),
@@ -190,6 +191,7 @@ impl Simulation {
         self.advance(Duration::from_secs(seconds));
     }
 
+    // RENAME ticket new_ticket
     fn ticket(&mut self) -> Ticket {
         self.next_ticket += 1;
         Ticket(self.next_ticket)
@@ -333,7 +335,6 @@ impl Simulation {
         ticket
     }
 
-    /// Appends a transaction marker.
     pub(super) fn end_transaction(&mut self, producer: i64, committed: bool) -> Ticket {
         let ticket = self.ticket();
         let end = TransactionEnd {
@@ -500,6 +501,7 @@ impl Simulation {
     }
 
     /// Syncs all members, the leader last. Each member's assignment is its own ID.
+    // RENAME assign sync_all
     pub(super) fn assign(&mut self, members: &[JoinSuccess]) {
         let (leader, others): (Vec<_>, Vec<_>) = members
             .iter()

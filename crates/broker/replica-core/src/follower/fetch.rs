@@ -6,7 +6,6 @@ use types::{LeaderEpoch, Offset};
 use super::DivergingEpoch;
 use crate::{EpochCheck, Replica, Role};
 
-/// The reason why the leader rejected a fetch.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum FetchRejection {
     /// The follower's leader epoch is older than the leader's.
@@ -43,9 +42,9 @@ impl Replica {
     /// `first_offset` is the base offset of the response's first batch.
     ///
     /// A leader has no epoch history below its log start offset, so it cannot validate a follower's
-    /// records there. A log that has only such records is emptied, because a crash could restore
-    /// its old log start offset and expose them. It is kept only if an earlier fetch has confirmed
-    /// that it matches the leader's.
+    /// records there. If all of the follower's records are below that offset, its log is emptied,
+    /// unless an earlier fetch has already validated them. Advancing the log start offset would not
+    /// be enough: a crash could undo that and expose the unvalidated records.
     #[must_use]
     pub fn decide_on_fetch_response(
         &self,

@@ -15,7 +15,6 @@ pub enum Acks {
     AllInSync,
 }
 
-/// The reason why an append was rejected.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum AppendRejection {
     NotLeader,
@@ -50,6 +49,7 @@ pub enum AckOutcome {
     Done,
     /// The records are committed, but the ISR has shrunk below `min.insync.replicas` in the
     /// meantime.
+    // RENAME DoneBelowMinimum DoneUnderMinIsr
     DoneBelowMinimum {
         in_sync: usize,
         required: usize,

@@ -20,6 +20,7 @@ impl Leader {
     /// Returns whether `broker` is eligible for the ISR and last fetched with its current broker
     /// epoch. A follower that the controller has removed must fetch again first, because it may be
     /// unable to reach this leader.
+    // RENAME may_join may_join_isr
     pub(crate) fn may_join(&self, broker: BrokerId, brokers: &dyn BrokerView) -> bool {
         let (Some(progress), Some(epoch)) =
             (self.followers.get(&broker), brokers.eligible_epoch(broker))
@@ -174,7 +175,7 @@ impl Replica {
         let proposal = candidates
             .into_iter()
             .find_map(|broker| leader.decide_expand(broker, offsets, min_in_sync, epoch, brokers));
-        // A follower that was about to join may no longer limit the high watermark.
+        // Recompute the high watermark: a follower that was about to join may no longer limit it.
         ReplicaEffects {
             proposal,
             ..self.advance_high_watermark(now, brokers)

@@ -19,6 +19,7 @@ use crate::{Assignment, CommittedIsr, IsrState, LeaderRecovery};
 /// The state of a leader. It is kept across consecutive epochs in which this broker leads.
 #[derive(Clone, Debug)]
 pub struct Leader {
+    // RENAME local local_id
     local: BrokerId,
     leader_epoch: LeaderEpoch,
     /// First epoch of this uninterrupted leadership.
@@ -30,6 +31,7 @@ pub struct Leader {
     in_sync: IsrState,
     /// Followers that an AlterPartition response has removed from the ISR. They limit the high
     /// watermark until the metadata confirms the removal.
+    // RENAME leaving leaving_followers
     leaving: Vec<BrokerId>,
     recovery: LeaderRecovery,
 }
@@ -62,9 +64,8 @@ impl Leader {
     /// but keeps the epoch start offset.
     ///
     /// `is_known` means that the leader already has this partition state, typically from an
-    /// AlterPartition response. A pending proposal is then kept: it is based on that state and can
-    /// be committed at any time, so a proposed member must keep limiting the high watermark
-    /// (KIP-497).
+    /// AlterPartition response. In that case a pending proposal is kept, because the controller can
+    /// still commit it. A follower that it adds must keep limiting the high watermark (KIP-497).
     pub(crate) fn apply(
         &mut self,
         now: Instant,

@@ -46,11 +46,11 @@ pub struct FollowerFetch {
     /// The fetch offset. The follower has all earlier records, and has flushed them if the topic
     /// requires it.
     pub offset: Offset,
-    /// The follower's log start offset.
     pub log_start: Offset,
 }
 
 impl FollowerProgress {
+    // RENAME restart reset
     pub(crate) fn restart(&mut self, caught_up_at: Option<Instant>) {
         *self = Self {
             caught_up_at,
@@ -58,9 +58,9 @@ impl FollowerProgress {
         };
     }
 
-    /// Stops the high watermark from waiting for a follower that the controller has removed from
-    /// the ISR. The follower may be unable to write even though it was caught up a moment ago, so
-    /// it rejoins only after another fetch.
+    /// Notes that the controller has removed the follower from the ISR, so that the high watermark
+    /// no longer waits for it. It may be unable to write despite having been caught up, so it must
+    /// fetch again before it can rejoin.
     pub(super) fn mark_removed(&mut self) {
         (self.caught_up_at, self.last_fetch) = (None, None);
         self.was_removed = true;
@@ -78,7 +78,6 @@ impl FollowerProgress {
         self.log_start
     }
 
-    /// Returns the broker epoch in the follower's last fetch.
     #[must_use]
     pub fn broker_epoch(&self) -> BrokerEpoch {
         self.broker_epoch
@@ -98,6 +97,7 @@ impl FollowerProgress {
     }
 
     /// Records a fetch. `leader_end` is the leader's end offset *before* it reads for this fetch.
+    // RENAME record record_fetch
     fn record(&mut self, now: Instant, fetch: &FollowerFetch, leader_end: Offset) {
         if fetch.offset >= leader_end {
             self.caught_up_at = self.caught_up_at.max(Some(now));

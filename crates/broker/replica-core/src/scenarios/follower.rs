@@ -18,6 +18,7 @@ fn epochs(entries: &[(i32, i64)]) -> LeaderEpochs {
     epochs
 }
 
+// RENAME decide decide_action
 fn decide(
     fixture: &Fixture,
     diverging: Option<(i32, i64)>,
@@ -27,6 +28,7 @@ fn decide(
 }
 
 /// Returns the action for a response from a leader with the given log start offset.
+// RENAME decide_from decide_with_log_start
 fn decide_from(
     fixture: &Fixture,
     diverging: Option<(i32, i64)>,

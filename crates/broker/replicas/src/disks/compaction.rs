@@ -30,14 +30,16 @@ use crate::runtime::sync::Mutex;
 /// Maximum number of bytes that a step reads and writes.
 const STEP_BYTES: u64 = 4 << 20;
 /// Maximum fraction of the per-second I/O budget that one step may use.
+// RENAME STEP_SHARE STEP_BUDGET_FRACTION
 const STEP_SHARE: f64 = 0.1;
 /// Backoff for a log whose cleaning has failed.
 const FAILURE_BACKOFF: Duration = Duration::from_secs(600);
 /// Delay before continuing a cleaning whose partition is locked by a slow disk operation.
+// RENAME STALLED_PAUSE STALL_RETRY_DELAY
 const STALLED_PAUSE: Duration = Duration::from_millis(100);
 
-/// Lower bound on the metadata age that the cleaner tolerates, in case `delete.retention.ms` is
-/// very small. Equals three idle metadata fetches.
+/// Metadata younger than this always counts as recent enough for the cleaner, even if
+/// `delete.retention.ms` is shorter. Equals the duration of three idle metadata fetches.
 const METADATA_AGE_MIN: Duration = Duration::from_millis(1500);
 
 type CleaningRun = (Arc<HostedPartition>, Arc<Cleaning>);
@@ -54,7 +56,8 @@ struct State {
     running: BTreeMap<u64, Instant>,
     /// Cleanings that are waiting to run their next step.
     paused: Vec<CleaningRun>,
-    /// Earliest start time of the next step.
+    /// Earliest time at which the I/O throttle allows the next step.
+    // RENAME next_step next_step_at
     next_step: Instant,
     /// End of the backoff for each log whose cleaning failed, by partition serial number.
     backoff_until: BTreeMap<u64, Instant>,
@@ -70,7 +73,7 @@ struct State {
 #[derive(Clone, Copy, Debug, Default)]
 struct LastCleaning {
     duration: Duration,
-    /// Ratio of retained bytes to original bytes.
+    // RENAME recopied retained_ratio
     recopied: f64,
 }
 
@@ -90,7 +93,6 @@ impl State {
         is_free
     }
 
-    /// Records a completed cleaning.
     fn record_completion(&mut self, serial: u64, cleaned: &CleaningStats, now: Instant) {
         self.backoff_until.remove(&serial);
         let started_at = self.running.get(&serial).copied().unwrap_or(now);
@@ -152,8 +154,8 @@ impl Replicas {
     /// They are retained until then, because a replica that missed one would keep a deleted key or
     /// an aborted record.
     ///
-    /// These records were committed at least `delete.retention.ms` ago, so the ISR counts as
-    /// evidence only if the metadata is more recent than that.
+    /// ISR members have these records, which were committed at least `delete.retention.ms` ago. The
+    /// ISR in the metadata proves this only if the metadata is newer than the records.
     fn is_fully_replicated(&self, now: Now, hosted: &HostedPartition) -> bool {
         let age = now
             .instant
@@ -300,7 +302,6 @@ impl Replicas {
         }
     }
 
-    /// Resumes the paused cleanings.
     pub fn on_compaction_step_timer(&self, cx: &mut Context<'_>) {
         let paused = std::mem::take(&mut locked(&self.log_cleaner.state).paused);
         for run in paused {
@@ -308,7 +309,6 @@ impl Replicas {
         }
     }
 
-    /// Handles the completion of a cleaning step.
     pub(crate) fn on_cleaning_step_done(&self, cx: &mut Context<'_>, run: CleaningRun) {
         let settings = self.shared.live_config(&self.shared.image.load()).cleaner;
         let (hosted, cleaning) = run;
@@ -317,7 +317,7 @@ impl Replicas {
             (progress, ReplicaEffects::default())
         });
         let Some(progress) = progress else {
-            // The job is a no-op until its result is collected, so it is safe to run it again.
+            // Retry later. Rerunning the job is safe: it is a no-op until its result is taken.
             locked(&self.log_cleaner.state)
                 .paused
                 .push((hosted, cleaning));
@@ -392,7 +392,6 @@ impl Replicas {
 }
 
 impl Replicas {
-    /// Writes the log cleaner's metrics.
     pub(crate) fn expose_compaction(
         &self,
         text: &mut Exposition,

@@ -23,7 +23,6 @@ use crate::partitions::HostedPartition;
 use crate::runtime::context::{Context, Effects};
 use crate::runtime::sync::{Mutex, MutexGuard};
 
-/// The reason why a replica cannot be hosted.
 #[derive(Debug)]
 pub(crate) enum HostingError {
     /// The replica is, or may be, in an offline directory.
@@ -40,7 +39,7 @@ pub struct OfflineDirectories {
 
 #[derive(Debug, Default)]
 struct State {
-    /// In the order in which they went offline.
+    /// The offline directories, in the order in which they went offline.
     directories: Vec<OfflineDirectory>,
     /// Directories that failed after being opened, with the time of failure. The controller may
     /// still consider them online.
@@ -121,7 +120,6 @@ impl RequestedDirectories {
         locked(&self.state).remove(&(topic, partition))
     }
 
-    /// Removes the requests for a deleted topic.
     pub(crate) fn remove_topic(&self, topic: TopicId) {
         locked(&self.state).retain(|(topic_id, _), _| *topic_id != topic);
     }
@@ -137,7 +135,6 @@ impl Replicas {
         }
     }
 
-    /// Handles a replica that cannot be hosted.
     pub(crate) fn on_hosting_error(
         &self,
         topic: TopicId,
@@ -253,6 +250,7 @@ impl Replicas {
 
     /// Returns whether the replica can safely start with an empty log, because the partition is new
     /// or the replica is not a candidate for leadership.
+    // RENAME may_begin_empty may_start_empty
     fn may_begin_empty(&self, registration: &PartitionRegistration) -> bool {
         let is_new = registration.partition_epoch.0 == 0;
         let may_be_elected = registration.in_sync.contains(&self.shared.id)
@@ -345,8 +343,8 @@ impl Replicas {
         retired
     }
 
-    /// Stops comparing logs with the checkpoints found at startup. Call this once all replicas that
-    /// existed then are hosted.
+    /// Discards the end offsets that the checkpoints had at startup, against which logs are checked
+    /// when they are opened. Call this once all replicas that existed at startup are hosted.
     pub fn forget_expected_ends(&self) {
         for directory in self.directories.lock().iter().flatten() {
             directory.forget_expected_ends();

@@ -30,9 +30,9 @@ impl Replicas {
             let effect = |state: &PartitionState| {
                 let offsets = state.replica.offsets();
                 WriteImpact::stopped_if(match state.replica.leader() {
-                    // Keep leading until the followers have all acks=1 records.
+                    // A leader withdraws only after its followers have all acks=1 records.
                     Some(_) => offsets.high_watermark == offsets.log_end,
-                    // A follower that has all records stays in the ISR.
+                    // A follower withdraws only if it has failed to append.
                     None => rejecting.contains(&hosted.serial),
                 })
             };

@@ -13,6 +13,7 @@ use crate::Replicas;
 
 /// The number of consecutive checks, one per second, after which the holder of a lock counts as
 /// hung.
+// RENAME HUNG_AFTER_CHECKS HANG_THRESHOLD_CHECKS
 const HUNG_AFTER_CHECKS: u32 = 4;
 
 /// Whether this broker must give up its partitions because a disk operation hangs.

@@ -47,7 +47,6 @@ impl DiskJob {
         }
     }
 
-    /// Returns whether acknowledgements wait for the job.
     fn delays_acks(&self) -> bool {
         matches!(self, Self::Flush(_, _, Durability::Flushed))
     }
@@ -95,14 +94,12 @@ struct State {
 }
 
 impl DiskJobs {
-    /// Registers a job and returns its ID.
     pub(crate) fn begin(&self, now: Instant, disk_job: DiskJob) -> JobId {
         let job = self.new_id();
         locked(&self.state).in_flight.insert(job, (now, disk_job));
         job
     }
 
-    /// Returns an unused job ID.
     pub(crate) fn new_id(&self) -> JobId {
         let mut state = locked(&self.state);
         state.last_job_id += 1;
@@ -124,6 +121,7 @@ impl DiskJobs {
 
     /// Returns the directories in which acknowledgements have waited at least `limit` for flushes.
     /// The previous flush counts too, because a record that arrives during a flush waits for two.
+    // RENAME directories_flushing_for directories_with_slow_flushes
     pub(crate) fn directories_flushing_for(
         &self,
         now: Instant,
@@ -170,6 +168,7 @@ impl DiskJobs {
 }
 
 impl State {
+    // RENAME older_than jobs_older_than
     fn older_than(&self, now: Instant, age: Duration) -> impl Iterator<Item = &DiskJob> {
         let jobs = self.in_flight.values();
         jobs.filter_map(move |(started_at, job)| (*started_at + age <= now).then_some(job))

@@ -40,16 +40,18 @@ const BACKOFF_MIN: Duration = Duration::from_millis(100);
 /// Maximum backoff. After other replicas come back, the leadership transfer and the repair may be
 /// delayed by this long.
 const BACKOFF_MAX: Duration = Duration::from_secs(10);
-/// Attempt count used to compute the backoff between progress checks of a full copy.
+/// The progress of a full copy is polled with the backoff that applies after this many attempts.
 const COPY_POLL_ATTEMPTS: u32 = 1;
 /// Number of failed attempts before a repair may fall back to copying a compacted log in full. The
 /// fallback applies only if batches fetched from the leader do not fit the local log. Waiting gives
 /// a corrupt leader time to repair itself from this replica first.
 const ATTEMPTS_BEFORE_COPY: u32 = 3;
 /// Maximum size of a repair fetch. A single batch may exceed it.
+// RENAME FETCH_BYTES FETCH_BYTES_MAX
 const FETCH_BYTES: i32 = 1 << 20;
 const FETCH_TIMEOUT: Duration = Duration::from_secs(30);
 
+// RENAME Key PartitionKey
 type Key = (TopicId, PartitionIndex);
 
 /// A fetch for records that replace corrupt ones.
@@ -57,9 +59,11 @@ type Key = (TopicId, PartitionIndex);
 struct RepairFetch {
     key: Key,
     serial: u64,
+    // RENAME from fetch_offset
     from: Offset,
     source: BrokerId,
     /// Whether to copy the whole log again if the fetched batches do not fit.
+    // RENAME may_copy allows_full_copy
     may_copy: bool,
 }
 

@@ -25,6 +25,7 @@ const SLICE_BYTES: u64 = 1 << 20;
 /// Maximum delay between two slices.
 const PAUSE_MAX: Duration = Duration::from_secs(3600);
 /// Minimum interval between two priority scrubs of the same log.
+// RENAME SUSPECT_INTERVAL PRIORITY_SCRUB_INTERVAL
 const SUSPECT_INTERVAL: Duration = Duration::from_secs(600);
 /// Maximum number of logs that one call skips because they have nothing to read.
 const SKIPPED_LOGS_MAX: usize = 1000;
@@ -41,11 +42,13 @@ struct State {
     queue: VecDeque<(Arc<HostedPartition>, Option<ScrubPosition>)>,
     /// Number of remaining slices, as estimated at the start of the pass.
     slices_left: u64,
+    // RENAME pass_ends pass_deadline
     pass_ends: Instant,
     /// Logs in which a read has hit corruption. They are scrubbed first.
     suspects: VecDeque<(Arc<HostedPartition>, Option<ScrubPosition>)>,
     /// Time of the last priority scrub request for each log, by partition serial number. This
     /// limits the scrubs caused by a client that keeps retrying a failing read.
+    // RENAME suspected suspected_at
     suspected: BTreeMap<u64, Instant>,
     in_flight: bool,
     /// Start position of the slice in flight.
@@ -170,7 +173,7 @@ impl Replicas {
                 (hosted, position, is_suspect)
             };
             let (hosted, position, is_suspect) = next;
-            // A separate statement, so that the partition lock is released before the next lock is
+            // Use a separate statement to release the partition lock before the scrubber's lock is
             // acquired.
             let started = hosted
                 .lock_unless_stalled()
@@ -187,7 +190,7 @@ impl Replicas {
                     return;
                 }
                 Ok(None) => {}
-                // The next access to the log hits the same error and handles it.
+                // Only log the error. The next access to the log hits it too, and handles it.
                 Err(error) => {
                     tracing::warn!(partition = %hosted.name, %error, at = cx.now.wall.0,
                         "cannot check the partition's log for corruption");
@@ -197,7 +200,6 @@ impl Replicas {
         }
     }
 
-    /// Handles the result of scrubbing a slice.
     pub(crate) fn on_scrubbed(
         &self,
         cx: &mut Context<'_>,

@@ -4,7 +4,7 @@
 //! progress, divided by the rate at which they complete, is their mean duration (Little's law).
 
 use std::collections::{BTreeMap, BTreeSet};
-// The counters are only hints, so the scheduler tests need not reorder their accesses.
+// Uses `std` atomics: the counters are only hints, so Shuttle need not interleave them.
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::time::Duration;
 
@@ -14,6 +14,7 @@ use crate::locked;
 use crate::runtime::sync::Mutex;
 
 /// Mean duration at or above which appends count as slow.
+// RENAME SLOW_APPEND SLOW_APPEND_THRESHOLD
 const SLOW_APPEND: Duration = Duration::from_millis(100);
 /// The number of consecutive slow samples after which a directory is slow.
 const SLOW_SAMPLES_MIN: u32 = 4;

@@ -9,8 +9,9 @@ const TIMEOUT_WAIT_MULTIPLE: u32 = 4;
 /// The lowest default timeout. It allows for several TCP retransmissions.
 const TIMEOUT_MIN: Duration = Duration::from_secs(2);
 
-/// Target duration of a catch-up response. This bounds the queue that it builds on a shared link,
-/// and how long a replica that is about to join the ISR delays its partition.
+/// Target transfer time of a response to a replica that is catching up. It limits the queueing on a
+/// shared link, and the time for which a replica that is about to join the ISR can delay commits.
+// RENAME CATCH_UP_TIME CATCH_UP_RESPONSE_TIME
 const CATCH_UP_TIME: Duration = Duration::from_millis(500);
 /// Initial and minimum size of a catch-up response.
 const CATCH_UP_BYTES_MIN: u64 = 1 << 20;

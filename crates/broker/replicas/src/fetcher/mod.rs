@@ -45,7 +45,6 @@ use limits::TimeoutRange;
 pub(crate) use session::{Key, RequestedPosition};
 use session::{Session, SessionFetch};
 
-/// Identifies a fetch session.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct SessionId {
     pub(crate) leader: BrokerId,
@@ -64,6 +63,7 @@ struct SentFetch {
 #[derive(Debug, Default)]
 pub struct ReplicaFetcher {
     pub(crate) generations: FetchGenerations,
+    // RENAME serial fetch_counter
     serial: AtomicU64,
     state: Mutex<State>,
 }
@@ -74,6 +74,7 @@ struct State {
     /// The generation of each partition's latest update, and its session.
     session_ids: BTreeMap<Key, (u64, Option<SessionId>)>,
     /// The leader of each partition in which this broker is outside the ISR.
+    // RENAME catching_up catch_up_leaders
     catching_up: BTreeMap<Key, BrokerId>,
     stopped: bool,
 }
@@ -268,7 +269,7 @@ impl Replicas {
             if id != self.shared.id && invalidates_connections(change) {
                 cx.out.push(disconnect(id, None));
             }
-            // Resolve the name early: the broker may become a leader while DNS is unavailable.
+            // Resolve the host name now, in case DNS is down when that broker becomes a leader.
             if id != self.shared.id && is_new_registration(change) {
                 let endpoint = self
                     .shared

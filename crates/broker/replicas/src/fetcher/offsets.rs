@@ -20,7 +20,9 @@ use crate::Replicas;
 use crate::runtime::calls::{LANE_CONTROL, Target};
 use crate::runtime::context::Context;
 
+// RENAME LATEST LATEST_TIMESTAMP
 const LATEST: i64 = -1;
+// RENAME EARLIEST EARLIEST_TIMESTAMP
 const EARLIEST: i64 = -2;
 
 /// A query for the partitions whose fetch offset was out of range.
@@ -29,6 +31,7 @@ struct LogRangeQuery {
     id: SessionId,
     partitions: Vec<(Key, RequestedPosition)>,
     /// The leader's log end offsets, once the first response has arrived.
+    // RENAME ends end_offsets
     ends: Option<BTreeMap<Key, Offset>>,
 }
 

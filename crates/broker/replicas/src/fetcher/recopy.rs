@@ -48,7 +48,7 @@ impl Replicas {
         let other_isr_members = registration.in_sync.iter().filter(|it| **it != id).count();
         let is_new_copy = state.log.is_incomplete() || registration.adding_replicas.contains(&id);
         match state.completeness {
-            // This log may have the only intact copy of a record that is corrupt on the leader.
+            // Keep this log: it may be the only intact one if the leader has corrupt records.
             Completeness::Differs(
                 difference @ (Difference::MissedDeletions | Difference::Unrepairable),
             ) if has_source && other_isr_members < 2 && !is_new_copy => {

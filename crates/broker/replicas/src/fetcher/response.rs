@@ -41,6 +41,7 @@ impl Replicas {
     }
 
     /// Handles the response to a fetch, or its failure, and sends the next fetch.
+    // RENAME on_fetched on_fetch_result
     fn on_fetched(
         &self,
         cx: &mut Context<'_>,

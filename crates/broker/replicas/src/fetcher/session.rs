@@ -16,6 +16,7 @@ use types::{Instant, LeaderEpoch, Offset, PartitionIndex, TopicId};
 use super::limits::FetchLimits;
 use crate::partitions::FetchPosition;
 
+// RENAME Key PartitionKey
 pub(crate) type Key = (TopicId, PartitionIndex);
 
 /// Backoff after the first failure. It doubles with each further failure, up to
@@ -52,6 +53,7 @@ struct FollowedPartition {
     generation: u64,
     position: FetchPosition,
     /// Serial number of the last fetch that listed the partition, or 0 if none in this session has.
+    // RENAME sent_in last_fetch_serial
     sent_in: u64,
     paused_until: Option<Instant>,
     failures: u32,
@@ -71,8 +73,10 @@ pub(crate) struct Session {
     in_flight: BTreeSet<u64>,
     /// Fetches up to this serial number were sent before the last restart, and do not affect the
     /// current session.
+    // RENAME restarted_after restart_serial
     restarted_after: u64,
     last_serial: u64,
+    // RENAME not_before backoff_until
     not_before: Instant,
     failures: u32,
     /// Partitions that moved to another session, each with the last fetch that still included it.
@@ -86,6 +90,7 @@ impl Session {
     }
 
     /// Adds a partition or updates its position. A changed position ends any pause.
+    // RENAME put upsert_partition
     pub(crate) fn put(&mut self, key: Key, generation: u64, position: FetchPosition) {
         let Some(existing) = self.partitions.get_mut(&key) else {
             let followed = FollowedPartition {
@@ -151,6 +156,7 @@ impl Session {
     }
 
     /// Includes the position of a partition in the next fetch, although it has not changed.
+    // RENAME repeat_position resend_position
     pub(crate) fn repeat_position(&mut self, key: Key) {
         let followed = self.partitions.get(&key);
         if followed.is_some_and(|followed| followed.paused_until.is_none()) {
@@ -193,6 +199,7 @@ impl Session {
     }
 
     /// Returns the number of consecutive failures of a partition.
+    // RENAME failures_of failure_count
     pub(crate) fn failures_of(&self, key: Key) -> u32 {
         self.partitions
             .get(&key)
@@ -355,6 +362,7 @@ mod tests {
         }
     }
 
+    // RENAME now at_millis
     fn now(millis: u64) -> Instant {
         Instant(millis * 1_000_000)
     }

@@ -20,6 +20,7 @@ const FOLLOWER_REPLICAS_KEY: &str = "follower.replication.throttled.replicas";
 #[derive(Debug, Default)]
 pub struct ReplicationThrottle {
     /// Lets replication skip the lock when no replica is throttled.
+    // RENAME is_set is_enabled
     is_set: AtomicBool,
     quota: Mutex<ReplicationQuota>,
 }
@@ -27,8 +28,10 @@ pub struct ReplicationThrottle {
 #[derive(Debug, Default)]
 pub struct ReplicationThrottles {
     /// Limits the bytes that this broker sends to followers.
+    // RENAME leaders leader_side
     pub leaders: ReplicationThrottle,
     /// Limits the bytes that this broker fetches from leaders.
+    // RENAME followers follower_side
     pub(crate) followers: ReplicationThrottle,
 }
 
@@ -67,6 +70,7 @@ impl ReplicationThrottles {
 }
 
 impl ReplicationThrottle {
+    // RENAME set configure
     fn set(&self, windows: Windows, limit: u64, throttled: BTreeMap<TopicId, ThrottledReplicas>) {
         // The default of `i64::MAX` means unlimited.
         let is_set = !throttled.is_empty() && limit < i64::MAX.unsigned_abs();
@@ -107,7 +111,6 @@ impl ReplicationThrottle {
     }
 }
 
-/// Returns whether `broker` is in the partition's ISR.
 pub fn is_in_sync(
     image: &Image,
     topic: TopicId,

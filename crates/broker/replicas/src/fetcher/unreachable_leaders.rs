@@ -17,8 +17,8 @@ use crate::runtime::context::Context;
 use crate::runtime::deadlines::{Task, TimerEvent};
 use crate::runtime::sync::{AtomicBool, Mutex, Ordering};
 
-/// Time after a connection failure for which the leader is not reported to clients. Most of this
-/// time is needed only if a new controller must be elected first.
+/// Time after a connection failure during which the leader is not reported to clients. It allows
+/// for a controller election in addition to the leader election.
 const ELECTION_WAIT: Duration = Duration::from_secs(1);
 
 /// The time at which each leader became unreachable. A leaf lock.
@@ -27,7 +27,9 @@ pub struct UnreachableLeaders {
     /// Whether any leader may have failed within [`ELECTION_WAIT`]. Lets requests skip the lock.
     any_recent: AtomicBool,
     /// Whether any leader is unreachable. Lets fetch responses skip the lock.
+    // RENAME any has_unreachable
     any: AtomicBool,
+    // RENAME since unreachable_since
     since: Mutex<BTreeMap<BrokerId, Instant>>,
 }
 

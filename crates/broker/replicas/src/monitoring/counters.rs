@@ -21,9 +21,7 @@ pub use topics::TopicCounters;
 #[derive(Debug)]
 pub struct Counters {
     requests: BTreeMap<ApiKey, Counter>,
-    /// Fetch requests from followers.
     pub follower_fetches: Counter,
-    /// Fetch requests from consumers.
     pub consumer_fetches: Counter,
     /// Bytes appended by producers.
     pub bytes_in: Counter,
@@ -96,7 +94,6 @@ impl Counters {
         }
     }
 
-    /// Writes the counters as metrics.
     pub fn expose(&self, text: &mut Exposition, partitions: &[Arc<HostedPartition>]) {
         text.value(&metric::ISR_SHRINKS, self.isr_shrinks.sum());
         text.value(&metric::ISR_EXPANDS, self.isr_expands.sum());
@@ -154,7 +151,6 @@ impl Counters {
 }
 
 impl Replicas {
-    /// Writes the metrics of the replicas and log directories.
     pub fn expose(
         &self,
         text: &mut Exposition,
@@ -178,6 +174,7 @@ mod tests {
 
     use super::*;
 
+    // RENAME in_sync partition_with_isr
     fn in_sync(members: &[i32]) -> PartitionRegistration {
         PartitionRegistration {
             in_sync: members.iter().copied().map(BrokerId).collect(),

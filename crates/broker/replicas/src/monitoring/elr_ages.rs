@@ -16,6 +16,7 @@ use crate::runtime::sync::Mutex;
 /// Maximum time span of `acks=1` records that may be lost by replacing a live leader.
 const AGE_MAX: Duration = Duration::from_secs(30);
 
+// RENAME Key PartitionKey
 type Key = (TopicId, PartitionIndex);
 
 /// The hosted partitions whose ELR is not empty. A leaf lock.
@@ -23,8 +24,10 @@ type Key = (TopicId, PartitionIndex);
 pub struct ElrAges(Mutex<BTreeMap<Key, Entry>>);
 
 #[derive(Clone, Copy, Debug)]
+// RENAME Entry ElrEntry
 struct Entry {
     /// `None` if the partition had an ELR when this process first saw it.
+    // RENAME since non_empty_since
     since: Option<Instant>,
     is_leader: bool,
 }

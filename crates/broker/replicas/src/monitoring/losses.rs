@@ -37,7 +37,6 @@ pub struct Loss {
     pub directory: usize,
     /// The leader that lacks the records.
     pub leader: BrokerId,
-    /// That leader's epoch.
     pub leader_epoch: LeaderEpoch,
     /// The truncated offsets.
     pub offsets: Range<Offset>,
@@ -84,9 +83,12 @@ pub struct Losses {
 
 #[derive(Debug, Default)]
 struct State {
+    // RENAME recent recent_losses
     recent: VecDeque<Loss>,
+    // RENAME records lost_records
     records: u64,
     /// Leader epoch of each partition's last unclean election.
+    // RENAME unclean unclean_epochs
     unclean: BTreeMap<(TopicId, PartitionIndex), LeaderEpoch>,
 }
 

@@ -15,6 +15,7 @@ use crate::partitions::HostedPartition;
 const RANGES_LISTED_MAX: usize = 5;
 
 /// All values of [`ReplicaProblem::kind`].
+// RENAME KINDS PROBLEM_KINDS
 const KINDS: [&str; 8] = [
     "corrupt",
     "disk_full",

@@ -15,7 +15,7 @@ pub struct ReplicaView {
     pub isr_if_leader: Option<Vec<BrokerId>>,
     pub log_start: Offset,
     pub high_watermark: Offset,
-    /// The last stable offset.
+    // RENAME last_stable last_stable_offset
     pub last_stable: Offset,
     pub log_end: Offset,
     /// First offset that has not been flushed.
@@ -26,7 +26,6 @@ pub struct ReplicaView {
 }
 
 impl Replicas {
-    /// Returns a snapshot of every replica on this broker.
     #[must_use]
     pub fn views(&self) -> Vec<ReplicaView> {
         let all = self.partitions.all();

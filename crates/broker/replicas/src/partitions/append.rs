@@ -33,7 +33,6 @@ pub struct AppendInfo {
     pub outcome: AckOutcome,
 }
 
-/// The reason why an append failed.
 #[derive(Debug)]
 pub enum AppendFailure {
     /// The replica's state does not allow the append.
@@ -41,7 +40,6 @@ pub enum AppendFailure {
     Batch(BatchError),
     /// The producer's epoch, sequence number or transaction state is invalid.
     Sequence(log_state::SequenceError),
-    /// Writing to the log failed.
     Log(LogError),
 }
 
@@ -62,6 +60,7 @@ pub(super) struct CompletedWrite {
     info: AppendInfo,
     condition: AckCondition,
     /// The offset after the batch's last record.
+    // RENAME until end_offset
     until: Offset,
 }
 
@@ -317,6 +316,7 @@ mod tests {
         Batch::parse_first(&builder.build()).expect("whole")
     }
 
+    // RENAME store store_batch
     fn store(batch: &Batch, codec: Option<Codec>) -> Result<Batch, BatchErrorKind> {
         let limits = AppendLimits {
             batch_bytes_max: 5 << 20,

@@ -28,8 +28,10 @@ pub(crate) enum Completeness {
 
 /// The reason why a log must be copied again.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+// RENAME Difference CopyReason
 pub(crate) enum Difference {
     MissedDeletions,
+    // RENAME MissingStart MissingOldestRecords
     MissingStart,
     Unrepairable,
 }
@@ -59,9 +61,9 @@ impl PartitionState {
         self.is_incomplete() || matches!(self.completeness, Completeness::Differs(_))
     }
 
-    /// Returns whether the fetched batches may be appended. They must not be appended if compaction
-    /// may have removed a tombstone or marker from them, because the missed deletion could no
-    /// longer be detected afterwards.
+    /// Returns whether the fetched batches may be appended. Returns `false` if the leader may have
+    /// compacted away a tombstone or marker in the fetched range. After an append, this replica
+    /// could no longer detect that it missed the deletion.
     pub(super) fn may_append(&mut self, now: Now, fetched: &FetchedData) -> Result<bool, LogError> {
         // Check again after a leader change: the new leader may have compacted away the tombstone
         // for a record that came from the previous leader.
@@ -100,9 +102,9 @@ impl PartitionState {
         Ok(newest.is_some_and(|newest| newest.0 < expired || newest > now.wall))
     }
 
-    /// Deletes the segments kept from before a copy, once the leader has sent their records again.
-    /// After an unclean election the leader may have different records at those offsets, so the
-    /// segments are kept.
+    /// Deletes the old segments that a full copy keeps as a backup, once the leader has sent their
+    /// records again. After an unclean election they are kept, because the leader may have
+    /// different records at those offsets.
     pub(super) fn release_previous_segments(
         &mut self,
         now: Now,
@@ -160,8 +162,8 @@ impl PartitionState {
         if starts_later {
             self.completeness = Completeness::Differs(Difference::MissingStart);
         }
-        // A log that was never compacted probably had the `delete` policy when this replica last
-        // saw it.
+        // If this log was never compacted, the topic probably had the `delete` policy until
+        // recently, so trust the leader's log start offset.
         if !self.log.was_cleaned() {
             return Ok(fetched.log_start);
         }

@@ -64,8 +64,9 @@ pub(crate) struct FetchedData {
 }
 
 impl FetchedData {
-    /// Returns the batches to append, after checking the fields that no checksum covers. A last
-    /// batch that follows a gap is left for the next fetch, in which the leader verifies the gap.
+    /// Returns the batches to append, after checking their leader epochs, which the checksum does
+    /// not cover. If there is an offset gap before the last batch, that batch is fetched again, so
+    /// that the leader confirms the gap.
     fn batches_to_append(&self) -> Result<&[Batch], LogError> {
         let mut headers = self.batches.iter().map(Batch::header);
         if let Some(header) = headers.find(|it| it.leader_epoch > self.fetch_epoch) {
@@ -158,7 +159,6 @@ impl HostedPartition {
         outcome
     }
 
-    /// Applies the leader's rejection of a fetch.
     pub(crate) fn apply_fetch_rejection(
         self: &Arc<Self>,
         now: Now,
@@ -291,8 +291,8 @@ impl PartitionState {
         );
         match action {
             FollowerAction::Append => {}
-            // The leader's log starts inside this batch or beyond the end of the local log. Restart
-            // the log and append now, since a refetch would not return a straddling batch.
+            // The leader's log starts inside this batch or after the local log ends. Restart the
+            // log and append now, because a refetch would skip a batch that spans the log start.
             FollowerAction::Restart(_) if fetched.diverging.is_none() => {
                 self.execute_action(now, action, last_unclean)?;
             }

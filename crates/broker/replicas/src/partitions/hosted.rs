@@ -57,20 +57,24 @@ pub struct PartitionState {
     pub(super) verifications: Verifications,
     /// Whether the partition is no longer hosted. A thread that looked the partition up earlier
     /// must check this flag before it waits, because nothing would wake it.
+    // RENAME retired is_retired
     pub(crate) retired: bool,
     /// Whether the log is known to differ from the leader's.
     pub(crate) completeness: Completeness,
     /// The leader that `completeness` refers to.
+    // RENAME checked_against checked_leader
     pub(super) checked_against: Option<BrokerId>,
     /// The leader epoch in which the log was last emptied to be copied again, if that is known.
     pub(crate) copy_epoch: LeaderEpoch,
     /// Whether this replica may be elected even though it has lost files, because the partition has
     /// no leader.
+    // RENAME is_last_resort is_last_resort_leader
     pub(crate) is_last_resort: bool,
     /// The leader's log start offset, if this replica has kept its records below that offset.
     pub(super) ignored_log_start: Option<Offset>,
     /// The error of the last append as leader, if it failed because the log is inconsistent.
     pub(crate) append_error: Option<String>,
+    // RENAME waits ack_waits
     waits: Vec<AckWait>,
     watchers: Vec<(Weak<FetchSession>, SessionKey)>,
 }
@@ -111,7 +115,6 @@ impl HostedPartition {
         })
     }
 
-    /// Returns the counters of the partition's topic.
     pub fn counters(&self) -> &Arc<TopicCounters> {
         self.counters.get_or_init(Arc::default)
     }
@@ -216,7 +219,7 @@ impl HostedPartition {
             let epoch = hosted.replica.leader_epoch();
             let is_leader = matches!(hosted.replica.role(), Role::Leader(_));
             if epoch > before {
-                // Another leader may have ended the transactions meanwhile.
+                // Discard pending verifications: another leader may have ended their transactions.
                 hosted.verifications.clear();
             }
             let assigned = if is_leader && epoch > before {

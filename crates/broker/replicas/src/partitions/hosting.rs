@@ -23,13 +23,14 @@ use crate::runtime::sync::MutexGuard;
 const FLUSH_INTERVAL: Duration = Duration::from_millis(500);
 /// Lower bound for that interval, because each check visits every partition.
 const FLUSH_INTERVAL_MIN: Duration = Duration::from_millis(10);
-/// Interval for checking ISRs for lagging followers.
+// RENAME LAG_INTERVAL ISR_CHECK_INTERVAL
 const LAG_INTERVAL: Duration = Duration::from_secs(1);
 /// Minimum number of logs for which shutdown flushes whole volumes instead of individual files. A
 /// volume flush also includes other processes' writes.
 const VOLUME_FLUSH_THRESHOLD: usize = 100;
 /// Maximum delay before retention runs again after it has skipped a partition that was locked by a
 /// slow disk operation.
+// RENAME RETENTION_RETRY RETENTION_RETRY_DELAY
 const RETENTION_RETRY: Duration = Duration::from_secs(10);
 /// Delay before the first check for hanging transactions.
 const OPEN_TRANSACTIONS_DELAY: Duration = Duration::from_secs(10);
@@ -394,6 +395,7 @@ impl HostedPartition {
 
     /// Applies retention, expires producers and removes deleted segment files. Returns when it must
     /// run again.
+    // RENAME maintain run_maintenance
     fn maintain(
         self: &Arc<Self>,
         now: Now,
@@ -423,7 +425,6 @@ impl HostedPartition {
         self.lock_and_resign(now).log.begin_close()
     }
 
-    /// Resigns and closes the log.
     fn close(&self, now: Now) -> Result<(), LogError> {
         self.lock_and_resign(now).log.close_clean()
     }

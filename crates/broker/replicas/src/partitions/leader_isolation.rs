@@ -34,6 +34,7 @@ struct State {
     /// fetching.
     last_fetch: BTreeMap<BrokerId, Instant>,
     /// Number of partitions in which this broker had suspended its leadership at the last check.
+    // RENAME suspended suspended_partitions
     suspended: usize,
 }
 
@@ -115,7 +116,7 @@ impl Replicas {
             let is_isolated = self.is_isolated_leader(&image, partition);
             let is_cut_off = is_isolated || unreachable.contains(&partition.leader);
             let updated = hosted.change_unless_stalled(cx.now, &mut cx.effects, |hosted| {
-                // A metadata update may be in progress.
+                // The epochs differ while a metadata update is being applied.
                 let is_current = hosted.replica.leader_epoch() == partition.leader_epoch;
                 hosted.replica.set_lost_contact(is_cut_off && is_current);
                 ((), ReplicaEffects::default())

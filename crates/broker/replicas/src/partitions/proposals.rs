@@ -23,6 +23,7 @@ use crate::runtime::deadlines::{Task, TimerEvent};
 use crate::runtime::shared::ImageView;
 use crate::runtime::sync::Mutex;
 
+// RENAME Key PartitionKey
 type Key = (TopicId, PartitionIndex);
 
 /// The queued and in-flight ISR proposals. A leaf lock.
@@ -34,6 +35,7 @@ pub(crate) struct Proposals {
 #[derive(Debug, Default)]
 struct State {
     queued: BTreeMap<Key, (Arc<HostedPartition>, IsrProposal)>,
+    // RENAME sent in_flight
     sent: BTreeMap<Key, (Arc<HostedPartition>, IsrProposal)>,
 }
 

@@ -19,7 +19,6 @@ use super::{HostedPartition, PartitionState};
 use crate::runtime::context::Effects;
 use crate::waiting::{FetchSession, SessionKey};
 
-/// The sender of a fetch.
 #[derive(Clone, Copy, Debug)]
 pub enum Reader {
     /// A follower, with its fetch position.
@@ -29,6 +28,7 @@ pub enum Reader {
 
 /// The options of a consumer's fetch.
 #[derive(Clone, Copy, Debug)]
+// RENAME Consumer ConsumerOptions
 pub struct Consumer {
     pub isolation: Isolation,
     /// Whether a follower may serve the fetch (KIP-392).
@@ -44,6 +44,7 @@ pub struct ReadRequest {
     pub offset: Offset,
     pub max_bytes: usize,
     /// Whether to return the first batch even if it exceeds `max_bytes`.
+    // RENAME at_least_one min_one_batch
     pub at_least_one: bool,
     /// The reader's view of the current leader epoch.
     pub current_leader_epoch: LeaderEpoch,
@@ -51,7 +52,6 @@ pub struct ReadRequest {
     pub last_fetched_epoch: LeaderEpoch,
 }
 
-/// The result of reading one partition.
 #[derive(Debug)]
 pub struct ReadOutcome {
     /// The records, as file ranges.
@@ -59,7 +59,7 @@ pub struct ReadOutcome {
     /// Set if the reader's log has diverged from this one. `records` is then empty.
     pub diverging: Option<DivergingEpoch>,
     pub high_watermark: Offset,
-    /// The last stable offset.
+    // RENAME last_stable last_stable_offset
     pub last_stable: Offset,
     /// The replica that the consumer should fetch from instead (KIP-392).
     pub preferred_read_replica: Option<BrokerId>,
@@ -78,7 +78,6 @@ struct ReadBatches {
     reached_limit: bool,
 }
 
-/// The reason why a read failed.
 #[derive(Debug)]
 pub enum ReadFailure {
     /// This replica is not the leader, or may be stale.
@@ -176,9 +175,9 @@ impl PartitionState {
             });
         }
         let readable = request.offset < end;
-        // If this replica may be stale, send the consumer elsewhere instead of returning an empty
-        // response while other brokers commit new records. A follower does this only for consumers
-        // that were redirected to it because of their rack.
+        // If this replica may be stale, reject the fetch. Otherwise the consumer would get empty
+        // responses while other brokers commit new records. A follower rejects only consumers that
+        // were redirected to it because of their rack.
         let is_redirectable =
             matches!(request.reader, Reader::Consumer(_)) && (is_leader || near.is_some());
         if !readable && is_redirectable && self.replica.may_be_stale() {
@@ -202,6 +201,7 @@ impl PartitionState {
 
     /// If this is a repair fetch, returns the matching records from the segments that were kept
     /// when the log was copied again.
+    // RENAME previous_records read_previous_segments
     fn previous_records(&self, request: &ReadRequest) -> Result<Option<Records>, ReadFailure> {
         if !matches!(request.reader, Reader::Consumer(c) if c.is_repair) {
             return Ok(None);

@@ -15,7 +15,9 @@ use crate::runtime::sync::{AtomicU64, Mutex, Ordering, RwLock};
 pub struct PartitionTable {
     partitions: RwLock<BTreeMap<(TopicId, PartitionIndex), Arc<HostedPartition>>>,
     /// Number of partitions in each log directory, by directory index.
+    // RENAME counts directory_counts
     counts: Mutex<BTreeMap<usize, usize>>,
+    // RENAME serial serial_counter
     serial: AtomicU64,
 }
 
@@ -68,6 +70,7 @@ impl PartitionTable {
     }
 
     /// Returns the number of partitions in the log directory with the given index.
+    // RENAME count_in count_in_directory
     pub(crate) fn count_in(&self, directory: usize) -> usize {
         locked(&self.counts).get(&directory).copied().unwrap_or(0)
     }

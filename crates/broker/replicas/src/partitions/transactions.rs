@@ -17,6 +17,7 @@ use crate::runtime::context::Effects;
 use crate::waiting::Waiter;
 
 /// Maximum number of open transactions that are logged per partition.
+// RENAME LOGGED_MAX LOGGED_TRANSACTIONS_MAX
 const LOGGED_MAX: usize = 10;
 
 /// A transaction marker that a coordinator has requested.
@@ -26,6 +27,7 @@ pub struct Marker {
     pub producer_epoch: ProducerEpoch,
     /// Whether the coordinator bumped the producer epoch to end the transaction
     /// (`transaction.version=2`).
+    // RENAME new_epoch is_epoch_bumped
     pub new_epoch: bool,
     pub coordinator_epoch: i32,
     /// True for a commit, false for an abort.

@@ -28,6 +28,7 @@ use crate::runtime::deadlines::{Task, TimerEvent};
 use crate::runtime::sync::Mutex;
 
 /// Maximum number of replicas per request, as in Kafka.
+// RENAME BATCH_MAX REPLICAS_PER_REQUEST_MAX
 const BATCH_MAX: usize = 2250;
 
 /// Placeholder directory that is reported for a replica while it is copied from the leader again.
@@ -36,6 +37,7 @@ const BATCH_MAX: usize = 2250;
 pub(crate) const INCOMPLETE_DIRECTORY: DirectoryId =
     DirectoryId::from_u128(u128::from_be_bytes(*b"incomplete-copy."));
 
+// RENAME Key PartitionKey
 type Key = (TopicId, PartitionIndex);
 
 /// A reason why a replica temporarily must not lead.
@@ -63,6 +65,7 @@ pub(crate) struct DirectoryAssignments {
 #[derive(Debug, Default)]
 struct State {
     queued: BTreeMap<Key, DirectoryId>,
+    // RENAME sent in_flight
     sent: BTreeMap<Key, DirectoryId>,
     /// Replicas that must not lead, with the reasons. They are reported in a placeholder directory.
     blocked: BTreeMap<Key, BTreeSet<LeadershipBlock>>,
@@ -305,6 +308,7 @@ mod tests {
     use super::*;
 
     const KEY: Key = (Uuid::from_u128(7), PartitionIndex(3));
+    // RENAME REAL REAL_DIRECTORY
     const REAL: DirectoryId = Uuid::from_u128(0x1_0000);
 
     #[test]

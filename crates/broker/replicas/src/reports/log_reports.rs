@@ -17,6 +17,7 @@ use crate::runtime::sync::Mutex;
 /// Maximum number of reports in one heartbeat, at 37 bytes each.
 const REPORTS_PER_HEARTBEAT: usize = 10_000;
 
+// RENAME Key PartitionKey
 type Key = (TopicId, PartitionIndex);
 
 /// The reports of one broker. A leaf lock, so heartbeats wait for neither a partition nor a disk.
@@ -33,6 +34,7 @@ struct State {
 }
 
 #[derive(Debug)]
+// RENAME Report LogReport
 struct Report {
     last_leader: BrokerId,
     last_leader_directory: DirectoryId,
@@ -42,6 +44,7 @@ struct Report {
 impl Report {
     /// Returns whether the controller needs this report. It accepts reports only while the last
     /// known leader is up.
+    // RENAME is_wanted is_needed
     fn is_wanted(&self, image: &Image) -> bool {
         let broker = image.broker(self.last_leader);
         broker
@@ -89,6 +92,7 @@ impl LogReports {
     }
 
     /// Returns whether the controller is waiting for any report.
+    // RENAME is_any_wanted is_any_needed
     pub fn is_any_wanted(&self, image: &Image) -> bool {
         let state = locked(&self.state);
         state.reports.values().any(|report| report.is_wanted(image))

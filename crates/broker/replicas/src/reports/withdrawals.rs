@@ -8,7 +8,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-// The flags are only hints, so the scheduler tests need not reorder their accesses.
+// Uses `std` atomics: the flags are only hints, so Shuttle need not interleave them.
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
@@ -72,6 +72,7 @@ pub struct ImpairedDirectories {
 #[derive(Debug, Default)]
 struct State {
     /// The directories that had the problem at the last update.
+    // RENAME current currently_impaired
     current: BTreeSet<usize>,
     /// When the problem was last seen in each directory that has not recovered yet.
     last_seen: BTreeMap<usize, Instant>,
@@ -79,6 +80,7 @@ struct State {
 
 /// The result of [`ImpairedDirectories::update`].
 #[derive(PartialEq, Eq, Debug, Default)]
+// RENAME Transitions HealthTransitions
 pub(crate) struct Transitions {
     pub(crate) impaired: Vec<usize>,
     pub(crate) recovered: Vec<usize>,
@@ -195,7 +197,7 @@ impl Replicas {
         let id = self.shared.id;
         let is_new = self.block_leadership(hosted, reason);
         if registration.in_sync.contains(&id) && self.is_directory_reported(hosted) {
-            // The replica rejoined the ISR while the partition was idle.
+            // Report again: the replica rejoined the ISR while the partition was idle.
             self.report_blocked_again(hosted);
         }
         match is_new && registration.leader == id {

@@ -14,17 +14,11 @@ use crate::runtime::context::Context;
 use crate::runtime::shared::Shared;
 use crate::runtime::sync::{AtomicU64, Mutex, Ordering};
 
-/// Shorthand for [`Lane::Control`].
 pub const LANE_CONTROL: Lane = Lane::Control;
-/// Shorthand for [`Lane::Metadata`].
 pub const LANE_METADATA: Lane = Lane::Metadata;
-/// Shorthand for [`Lane::Forward`].
 pub const LANE_FORWARD: Lane = Lane::Forward;
-/// Shorthand for [`Lane::Repair`].
 pub(crate) const LANE_REPAIR: Lane = Lane::Repair;
-/// Shorthand for [`Lane::Markers`].
 pub const LANE_MARKERS: Lane = Lane::Markers;
-/// Shorthand for [`Lane::Transactions`].
 pub const LANE_TRANSACTIONS: Lane = Lane::Transactions;
 
 /// The destination and timeout of a request.
@@ -36,7 +30,6 @@ pub struct Target {
     pub role: Role,
     /// Calls on the same lane share a connection.
     pub lane: Lane,
-    /// Maximum time to wait for the response.
     pub timeout: Duration,
 }
 
@@ -50,6 +43,7 @@ impl CallIds {
     }
 }
 
+// RENAME Continuation ResponseCallback
 type Continuation<T> =
     Box<dyn FnOnce(&T, &mut Context<'_>, Result<Response, CallError>) + Send + 'static>;
 
@@ -111,7 +105,6 @@ impl<T: ?Sized> Calls<T> {
     }
 }
 
-/// Describes a call error for log messages.
 pub(crate) fn describe_call_error(error: &CallError) -> &'static str {
     match error {
         CallError::Refused => "connection refused",

@@ -36,7 +36,7 @@ pub const RETRY_BACKOFF: Duration = Duration::from_millis(20);
 pub struct Controllers {
     short_timeout: Duration,
     update_timeout: Duration,
-    /// The controllers listed in the configuration.
+    // RENAME configured configured_voters
     configured: Vec<Voter>,
     state: Mutex<State>,
 }
@@ -44,10 +44,12 @@ pub struct Controllers {
 #[derive(Debug)]
 struct State {
     voters: Vec<Voter>,
+    // RENAME active active_index
     active: usize,
     /// Number of consecutive attempts that did not reach the active controller.
     failed_attempts: usize,
     /// The controllers that may have ISR changes or forwarded requests in flight.
+    // RENAME contacted contacted_voters
     contacted: Vec<Voter>,
     broker_epoch: Option<BrokerEpoch>,
 }
@@ -95,8 +97,8 @@ impl Controllers {
         }
     }
 
-    /// Returns the target for a request that should complete quickly. A controller that does not
-    /// respond within this timeout has also lost its leadership of the quorum.
+    /// Returns the target for a request that should complete quickly. A controller that is silent
+    /// for the whole timeout can be assumed to have lost the quorum leadership.
     pub fn short_request_target(&self) -> Target {
         self.target(LANE_CONTROL, self.short_timeout)
     }
@@ -155,8 +157,8 @@ impl Controllers {
         state.voters = voters;
     }
 
-    /// Switches to `active`. The only other voter that is kept is the first, which is this node's
-    /// own controller.
+    /// Makes `active` the current controller. All other voters are dropped except the first, which
+    /// is this node's own controller.
     pub fn switch_to(&self, active: Voter) {
         let mut state = locked(&self.state);
         let is_own = state.voters.first().is_some_and(|own| own.id == active.id);

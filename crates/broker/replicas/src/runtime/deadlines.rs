@@ -25,11 +25,8 @@ pub enum TimerEvent {
     Fetch(Weak<FetchSession>, u64),
     /// Sends a follower the new high watermark, even if there are no new records.
     WatermarkUpdate(Weak<FetchSession>),
-    /// Times out a waiting Produce request.
     Produce(Weak<PendingProduce>),
-    /// Times out a waiting DeleteRecords request.
     Delete(Weak<PendingDelete>),
-    /// Times out a waiting WriteTxnMarkers request.
     Markers(Weak<PendingMarkers>),
     /// Retries a verification with the transaction coordinator.
     Verification(u64),
@@ -112,7 +109,6 @@ pub enum Task {
     DirectoryAssignments,
     /// Checks ISRs for lagging followers.
     Lag,
-    /// Samples the free space of the log directories.
     FreeSpace,
     /// Retries forwarded requests that did not reach the active controller.
     Forward,
@@ -120,11 +116,9 @@ pub enum Task {
     Creation,
     /// Re-evaluates requests that are waiting for an unreachable leader to be replaced.
     LeaderQueries,
-    /// Scrubs the next slice of a log.
     Scrub,
     /// Retries the repair of corrupt records.
     Repair,
-    /// Scans for logs that need compaction.
     Compact,
     /// Resumes paused cleanings.
     CompactStep,
@@ -141,8 +135,10 @@ pub struct Deadlines {
 }
 
 #[derive(Debug, Default)]
+// RENAME Entries TimerQueue
 struct Entries {
     by_time: BTreeMap<(Instant, u64), TimerEvent>,
+    // RENAME next next_sequence
     next: u64,
     requested_wakeup: Option<Instant>,
     /// Number of entries that remained after the last sweep.

@@ -25,7 +25,6 @@ pub struct Shared {
     pub cluster_id: OnceLock<String>,
     /// Randomness for IDs that must be unique and unpredictable.
     pub entropy: Arc<dyn Entropy>,
-    /// The current metadata image.
     pub image: Swap<Image>,
     pub controllers: Controllers,
     pub deadlines: Deadlines,

@@ -4,7 +4,7 @@
 //! a hung disk. Work that serves all partitions must not wait for that. It polls the lock for a
 //! bounded time, which is long enough to get through on a partition that is merely busy.
 
-// The counters are only hints, so the scheduler tests need not reorder their accesses.
+// Uses `std` atomics: the counters are only hints, so Shuttle need not interleave them.
 use std::sync::TryLockError;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
@@ -22,7 +22,8 @@ const RETRY_INTERVAL: Duration = Duration::from_micros(100);
 #[derive(Debug)]
 pub struct WatchedLock<T> {
     mutex: Mutex<T>,
-    /// Retry count of the longest poll that has timed out since the lock was last acquired.
+    /// Highest retry count with which an attempt to lock has failed since the lock was last
+    /// acquired. Lets later attempts fail immediately during the same stall.
     failed_retries: AtomicU32,
     /// The number of checks that have found the lock held since it was last acquired.
     failed_checks: AtomicU32,
@@ -63,6 +64,7 @@ impl<T> WatchedLock<T> {
         }
     }
 
+    // RENAME poll lock_with_retries
     fn poll(&self, retries: u32, mut pause: impl FnMut()) -> Option<MutexGuard<'_, T>> {
         for _ in 0..retries {
             let guard = self.try_lock();

@@ -40,7 +40,6 @@ pub enum SessionMismatch {
     TopicIdUsage,
 }
 
-/// Identifies a partition within a session.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct SessionKey {
     pub topic: TopicRef,
@@ -59,8 +58,10 @@ pub struct SessionPartition {
     /// The follower's log start offset.
     pub log_start: Offset,
     /// The high watermark and log start offset that the reader already knows.
+    // RENAME last_sent sent_offsets
     pub last_sent: Option<(Offset, Offset)>,
     /// Serial number of the hosted partition that notifies this session, or 0 if there is none.
+    // RENAME watched watched_serial
     pub watched: u64,
 }
 
@@ -88,15 +89,16 @@ pub struct ParkedFetch {
     pub min_bytes: u64,
     pub max_bytes: u64,
     /// Whether the response includes unchanged partitions too.
+    // RENAME full is_full_fetch
     pub full: bool,
     /// Identifies the wait, so that a timer completes only the fetch that it was scheduled for. 0
     /// until the fetch is first parked.
+    // RENAME wait wait_number
     pub wait: u64,
     /// Sequence number of the fetch within its session.
     pub sequence: u64,
 }
 
-/// The reason why a fetch could not be parked.
 #[derive(Debug)]
 pub enum ParkError {
     /// A partition changed after it was read, so the fetch must read again.
@@ -113,8 +115,9 @@ pub struct FetchSession {
     pub id: i32,
     /// The connection of the follower that owns the session, or `None` for a consumer.
     pub follower: Option<ConnectionId>,
-    /// Number of the latest wait. It is atomic because the timer queue reads it while holding the
-    /// queue's lock.
+    /// Identifies the latest parked fetch. It is atomic so that the timer queue can read it without
+    /// acquiring the session lock.
+    // RENAME waits latest_wait_number
     waits: AtomicU64,
     state: Mutex<State>,
 }
@@ -126,6 +129,7 @@ struct State {
     partitions: BTreeMap<SessionKey, SessionEntry>,
     /// The order in which partitions are read. A partition that returned records moves to the end,
     /// so that each one eventually comes first and may return a batch above the size limit.
+    // RENAME order read_order
     order: BTreeMap<u64, SessionKey>,
     next_position: u64,
     /// Forgotten partitions that still notify this session, with their serial numbers. Consumers
@@ -137,6 +141,7 @@ struct State {
     /// Sequence number of the latest fetch, which is the only one that may wait.
     sequence: u64,
     /// Whether a high watermark update is scheduled.
+    // RENAME has_update is_update_scheduled
     has_update: bool,
 }
 
@@ -162,6 +167,7 @@ impl FetchSession {
     }
 
     /// Adds or updates a partition, and marks it dirty.
+    // RENAME put upsert_partition
     pub fn put(&self, key: SessionKey, params: SessionPartition) {
         let mut state = locked(&self.state);
         state.dirty.insert(key.clone());
@@ -191,7 +197,6 @@ impl FetchSession {
         }
     }
 
-    /// Removes a partition from the session.
     pub fn forget(&self, key: &SessionKey) {
         let mut state = locked(&self.state);
         if let Some(SessionEntry { position, params }) = state.partitions.remove(key) {
@@ -292,11 +297,13 @@ impl FetchSession {
     }
 
     /// Records that a high watermark update is scheduled. Returns false if one already was.
+    // RENAME begin_update mark_update_scheduled
     pub fn begin_update(&self) -> bool {
         !std::mem::replace(&mut locked(&self.state).has_update, true)
     }
 
     /// Records that the scheduled high watermark update is due.
+    // RENAME end_update clear_update_scheduled
     pub fn end_update(&self) {
         locked(&self.state).has_update = false;
     }
@@ -345,6 +352,7 @@ impl FetchSession {
     }
 
     /// Returns the partitions that notify this session, including forgotten ones.
+    // RENAME watched watched_partitions
     pub fn watched(&self) -> Vec<SessionKey> {
         let state = locked(&self.state);
         let followed = state.partitions.iter();

@@ -1,9 +1,9 @@
 //! Multi-partition requests that wait for replication or a flush.
 //!
 //! The handler opens a slot for each partition that must wait, records the provisional results, and
-//! finally calls [`Pending::finish_handling`]. Other threads complete slots concurrently, possibly
-//! before the handler has recorded their results. The response is returned to whichever thread
-//! finishes last.
+//! finally calls [`PendingRequest::finish_handling`]. Other threads complete slots concurrently,
+//! possibly before the handler has recorded their results. The response is returned to
+//! whichever thread finishes last.
 
 use std::sync::Arc;
 
@@ -32,8 +32,8 @@ pub trait PartitionResults {
 
     fn has_failed(entry: &Self::Entry) -> bool;
 
-    /// Merges the handler's provisional result into an earlier failure. Only the partition index is
-    /// copied.
+    /// Called when a partition has failed before the handler recorded its provisional result. Keeps
+    /// the error, and copies only the partition index from `provisional`.
     fn keep_failure(entry: &mut Self::Entry, provisional: &Self::Entry);
 }
 
@@ -43,6 +43,7 @@ pub type PendingDelete = Pending<DeleteRecordsResponse>;
 /// A waiting request. Its response is returned exactly once, either when its last partition
 /// completes or when it times out.
 #[derive(Debug)]
+// RENAME Pending PendingRequest
 pub struct Pending<R> {
     pub to: ReturnAddress,
     /// The listener that received the request. Broker endpoints in the response must use it.
@@ -53,6 +54,7 @@ pub struct Pending<R> {
 #[derive(Debug)]
 struct State<R> {
     response: Option<R>,
+    // RENAME open waiting_slots
     open: Vec<Slot>,
     /// Whether the handler is still adding partitions.
     is_handler_running: bool,
@@ -74,13 +76,14 @@ impl<R: PartitionResults> Pending<R> {
         }
     }
 
-    /// Marks a partition as waiting until [`Pending::complete`] is called for it.
+    /// Marks a partition as waiting until [`Self::complete`] is called for it.
+    // RENAME open mark_waiting
     pub fn open(&self, slot: Slot) {
         locked(&self.state).open.push(slot);
     }
 
-    /// Records the handler's result for a partition. `waits` says whether the partition had to
-    /// wait; if it did and has already completed with an error, the error is kept.
+    /// Records the handler's result for a partition. `waits` is true if the partition had to wait.
+    /// If that wait has already ended with an error, the error is kept.
     pub fn record_result(&self, slot: Slot, result: R::Entry, waits: bool) {
         let mut state = locked(&self.state);
         let is_complete = waits && !state.open.contains(&slot);
@@ -143,6 +146,7 @@ impl PendingProduce {
 }
 
 impl<R: PartitionResults> State<R> {
+    // RENAME put update_entry
     fn put(&mut self, slot: Slot, change: impl FnOnce(&mut R::Entry)) {
         let entry = self.response.as_mut().and_then(|it| it.entry_mut(slot));
         if let Some(entry) = entry {
@@ -205,6 +209,7 @@ mod tests {
         partition: 0,
     };
 
+    // RENAME pending pending_produce
     fn pending() -> PendingProduce {
         let id = RequestId {
             connection: ConnectionId(1),

@@ -13,6 +13,7 @@ use types::{
 
 use crate::*;
 
+// RENAME ID TRANSACTIONAL_ID
 pub(super) const ID: &str = "payments";
 const COMMIT_TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -87,6 +88,7 @@ pub(super) struct Simulation {
     pub(super) markers: Vec<Marker>,
     responses: BTreeMap<Ticket, TransactionResult>,
     last_ticket: u64,
+    // RENAME committed high_watermark
     committed: usize,
     next_id: i64,
 }
@@ -137,6 +139,7 @@ impl Simulation {
     }
 
     /// Commits records and writes markers, as far as `auto_commit` and `writes_markers` allow.
+    // RENAME settle run_until_idle
     pub(super) fn settle(&mut self) {
         while self.auto_commit && self.committed < self.log.records.len() {
             self.committed = self.log.records.len();
@@ -177,7 +180,7 @@ impl Simulation {
         self.next_id += 1000;
         let mut shard = new_shard(&self.settings, self.version, self.next_id);
         for record in &self.log.records {
-            // The last epoch is not stored in the log.
+            // Clear `last_epoch`, which the real log does not store.
             let mut record = record.clone();
             if let Some(value) = &mut record.value {
                 std::sync::Arc::make_mut(value).last_epoch = ProducerEpoch::NONE;
@@ -225,6 +228,7 @@ impl Simulation {
         self.send(|shard, ticket, step| shard.init_producer(ticket, request, step))
     }
 
+    // RENAME init init_producer
     pub(super) fn init(
         &mut self,
         expected: Option<Producer>,
@@ -243,6 +247,7 @@ impl Simulation {
         self.send(|shard, ticket, step| shard.add_partitions(ticket, request, step))
     }
 
+    // RENAME add add_partition
     pub(super) fn add(&mut self, producer: Producer, index: i32) -> Result<(), TransactionError> {
         let ticket = self.send_add(producer, &[partition("t", index)]);
         self.take_response(ticket).map(|_| ())
@@ -270,6 +275,7 @@ impl Simulation {
         self.send(|shard, ticket, step| shard.end(ticket, &request, step))
     }
 
+    // RENAME end end_transaction
     pub(super) fn end(
         &mut self,
         producer: Producer,

@@ -18,13 +18,13 @@ use super::join_failure::JoinFailure;
 use super::{Lifecycle, LifecycleListener};
 
 /// The endpoint type of controllers (KIP-919).
+// RENAME CONTROLLERS ENDPOINT_TYPE_CONTROLLER
 const CONTROLLERS: i8 = 2;
 /// Retry backoff when a controller does not know the cluster ID yet because the quorum is still
 /// forming.
 const CLUSTER_ID_RETRY_BACKOFF: Duration = Duration::from_millis(10);
 
 impl Lifecycle {
-    /// Requests the cluster ID from a controller.
     pub(crate) fn request_cluster_id(&self, cx: &mut Context<'_>) {
         let request = DescribeClusterRequest {
             endpoint_type: CONTROLLERS,

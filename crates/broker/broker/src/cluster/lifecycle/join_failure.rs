@@ -33,16 +33,18 @@ pub(crate) enum JoinFailure {
 /// The most recent failure and its backoff state.
 #[derive(Debug, Default)]
 pub(super) struct JoinFailures {
+    // RENAME last last_failure
     last: JoinFailure,
-    /// Number of consecutive occurrences of `last`.
+    /// Number of consecutive occurrences of `last_failure`.
     attempts: u32,
+    // RENAME log_at next_warning_at
     log_at: Instant,
 }
 
 /// Whether to log a failure, and how long to wait before retrying.
 struct Backoff {
     should_log: bool,
-    /// The delay before the next attempt.
+    // RENAME pause retry_delay
     pause: Duration,
 }
 
@@ -52,6 +54,7 @@ impl JoinFailures {
         *self = Self::default();
     }
 
+    // RENAME last last_failure
     pub(super) fn last(&self) -> JoinFailure {
         self.last
     }

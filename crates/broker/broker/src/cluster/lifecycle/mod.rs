@@ -47,8 +47,8 @@ pub(crate) trait LifecycleListener {
     fn on_stopped(&self, cx: &mut Context<'_>);
 }
 
-/// Manages the broker's session with the controller. Its lock must be taken before that of
-/// [`replicas::runtime::controllers::Controllers`].
+/// Manages the broker's session with the controller. A thread that needs both this lock and the
+/// [`replicas::runtime::controllers::Controllers`] lock must acquire this one first.
 pub(crate) struct Lifecycle {
     shared: Arc<Shared>,
     replicas: Arc<Replicas>,
@@ -71,7 +71,9 @@ struct State {
     initialized: bool,
     /// Whether the pending registration has been saved in the log directories.
     registration_saved: bool,
+    // RENAME registering is_registering
     registering: bool,
+    // RENAME register_at next_registration_at
     register_at: Instant,
     /// Deadline for the first registration; the process exits if it is missed. `NEVER` once the
     /// broker has registered.
@@ -82,6 +84,7 @@ struct State {
     directories_in_heartbeat: usize,
     directories_reported: usize,
     heartbeat_in_flight: bool,
+    // RENAME heartbeat_at next_heartbeat_at
     heartbeat_at: Instant,
     needs_another_heartbeat: bool,
     /// Time of the last successful heartbeat response, or of the shutdown request if that is later.
@@ -137,14 +140,12 @@ impl Lifecycle {
         }
     }
 
-    /// Ends the current registration attempt and allows the next one at `at`.
     pub(crate) fn schedule_registration(&self, at: Instant) {
         let mut state = locked(&self.state);
         state.registering = false;
         state.register_at = at;
     }
 
-    /// Returns whether a shutdown has been requested.
     pub(crate) fn is_stopping(&self) -> bool {
         locked(&self.state).stopping
     }
@@ -179,6 +180,7 @@ impl Lifecycle {
     }
 
     /// Sends any registration, heartbeat or metadata fetch that is due.
+    // RENAME advance send_due_requests
     pub(crate) fn advance(&self, listener: &dyn LifecycleListener, cx: &mut Context<'_>) {
         if locked(&self.state).stopped {
             return;
@@ -221,8 +223,8 @@ impl Lifecycle {
     fn send_heartbeat(&self, cx: &mut Context<'_>) {
         let offline_log_dirs = self.replicas.offline.ids();
         let image = self.shared.image.load();
-        // Only an active broker can be elected leader, so only it reports its log end offsets. An
-        // inactive broker also sends heartbeats too frequently to include the reports.
+        // Only an active broker can be elected leader, so only active brokers report log end
+        // offsets. Inactive brokers also send heartbeats too often for such large reports.
         let (log_ends, has_more_reports) = match image.is_active(self.shared.id) {
             true => self.replicas.log_reports.next_batch(&image),
             false => (Vec::new(), false),
@@ -433,7 +435,7 @@ impl Lifecycle {
         }
     }
 
-    /// Directs all further requests to `active`, and sends those that are due.
+    /// Directs all further requests to the controller `active`, and sends any request that is due.
     pub(crate) fn note_active_controller(
         &self,
         listener: &dyn LifecycleListener,

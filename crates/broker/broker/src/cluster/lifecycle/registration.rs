@@ -31,9 +31,9 @@ use crate::cluster::controller_address_setting;
 #[derive(Debug)]
 pub(crate) struct Registration {
     pub(super) incarnation: IncarnationId,
-    /// The incarnation ID and the contents of the registration on one line, as saved on disk. A
-    /// request from an earlier process may arrive late, so an incarnation ID is reused only with
-    /// identical contents.
+    /// The incarnation ID and the registration's contents, as the single line that is saved on
+    /// disk. An incarnation ID is reused only if the contents are identical, because the earlier
+    /// process's request may still reach the controller.
     fingerprint: String,
     endpoints: Vec<Endpoint>,
     pub(super) directories: Vec<DirectoryId>,

@@ -32,6 +32,7 @@ use super::controller_address_setting;
 pub(crate) use self::wire::metadata_end;
 
 /// Maximum time that the controller may hold a fetch while there are no new records.
+// RENAME LONG_POLL FETCH_WAIT_MAX
 const LONG_POLL: Duration = Duration::from_millis(500);
 /// Maximum time that a snapshot request may go without progress.
 const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(4);
@@ -62,8 +63,10 @@ pub(crate) struct MetadataFetcher {
 struct State {
     position: FetchPosition,
     in_flight: Option<InFlightRequest>,
-    /// Number of requests sent so far. Identifies stale responses.
+    /// Number of requests sent so far. Used to number each request, so that stale responses can be
+    /// detected.
     requests_sent: u64,
+    // RENAME not_before backoff_until
     not_before: Instant,
     snapshot: Option<Snapshot>,
     /// Whether a request has failed since the last successful response. A response counts as
@@ -87,6 +90,7 @@ struct InFlightRequest {
 }
 
 /// Progress of the metadata image towards this process's registration.
+// RENAME CatchUp CatchUpStatus
 pub(crate) enum CatchUp {
     InProgress,
     /// This image is the first to contain the registration. Holds the topics deleted before it.
@@ -95,6 +99,7 @@ pub(crate) enum CatchUp {
 }
 
 #[derive(Debug)]
+// RENAME Snapshot SnapshotDownload
 struct Snapshot {
     end_offset: Offset,
     epoch: ControllerEpoch,
@@ -137,7 +142,6 @@ impl MetadataFetcher {
         locked(&self.state).is_stalled
     }
 
-    /// Returns whether the image has reached this process's registration.
     pub(crate) fn is_caught_up(&self) -> bool {
         locked(&self.state).is_caught_up
     }

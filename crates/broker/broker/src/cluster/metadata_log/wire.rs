@@ -17,11 +17,13 @@ use types::{BrokerId, ControllerEpoch, Offset};
 
 /// Maximum decompressed size of a metadata batch. Highwater's controllers write small, uncompressed
 /// batches.
+// RENAME INFLATED_BYTES_MAX DECOMPRESSED_BYTES_MAX
 const INFLATED_BYTES_MAX: u64 = 64 << 20;
 
 /// Where the next fetch starts.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct FetchPosition {
+    // RENAME next next_offset
     pub(super) next: Offset,
     /// The epoch of the last applied record.
     pub(super) last_epoch: ControllerEpoch,
@@ -113,7 +115,6 @@ pub(crate) fn metadata_end(call_result: Result<FetchResponse, CallError>) -> Opt
         .then_some(Offset(partition.high_watermark))
 }
 
-/// Decodes the metadata records in a batch.
 pub(super) fn decode_records(batch: &Batch) -> Result<Vec<Record>, String> {
     if batch.header().is_control() {
         return Ok(Vec::new());

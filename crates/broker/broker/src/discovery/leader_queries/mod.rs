@@ -81,7 +81,6 @@ impl WaitingRequest {
         }
     }
 
-    /// Sends the response to a parked request.
     pub(crate) fn respond(&self, discovery: &Discovery, cx: &mut Context<'_>) {
         let reply = self.reply(discovery, cx.now);
         cx.out.push(Output::Reply(self.to.id, reply));
@@ -141,6 +140,7 @@ fn requested_topic<'a>(image: &'a Image, requested: &MetadataRequestTopic) -> Op
 struct ParkedQuery {
     request: WaitingRequest,
     /// Earliest time at which to respond.
+    // RENAME until respond_at
     until: Instant,
 }
 

@@ -35,6 +35,7 @@ const CACHED_ERRORS_MAX: usize = 100;
 struct ParkedRequest {
     request: WaitingRequest,
     origin: Origin,
+    // RENAME waits_for awaited_topics
     waits_for: Vec<TopicName>,
 }
 
@@ -50,6 +51,7 @@ struct State {
     parked: BTreeMap<u64, ParkedRequest>,
     /// Topics whose creation is in flight, with the request that caused it.
     in_flight: BTreeMap<TopicName, Origin>,
+    // RENAME failed errors
     failed: BTreeMap<TopicName, ErrorCode>,
 }
 
@@ -168,8 +170,8 @@ fn on_topics_created(
         let origin = state.in_flight.remove(&name);
         match ErrorCode::from_code(topic.error_code) {
             Some(ErrorCode::None) => {
-                // The controller attributes the creation to this broker; only the broker knows the
-                // client.
+                // Record the change here: the controller attributes it to this broker, and does not
+                // know the client.
                 if let Some(origin) = origin {
                     let created = Resource::topic(name.as_str());
                     origin.record_changes([Change::of("auto_create_topic", created)]);
@@ -207,6 +209,7 @@ fn cache_errors<'a>(
 
 /// Retries topic creation for parked requests, skipping topics that exist or are already being
 /// created.
+// RENAME resume retry_creation
 pub(crate) fn resume(discovery: &Discovery, cx: &mut Context<'_>) {
     let image = discovery.shared.image.load();
     let to_create: Vec<TopicName> = {

@@ -9,6 +9,7 @@ use settings::{BrokerConfig, StateTopicConfig};
 struct InternalTopicSpec {
     partitions: i32,
     replication_factor: i16,
+    // RENAME factor_key replication_factor_key
     factor_key: &'static str,
     configs: Vec<(&'static str, String)>,
 }

@@ -48,9 +48,10 @@ const RACK_VERSION: i16 = 11;
 /// First version whose response includes the current leader (KIP-951).
 const CURRENT_LEADER_VERSION: i16 = 12;
 
-/// The result of parking a fetch.
+// RENAME Parked ParkResult
 struct Parked {
     /// Identifies this wait, so that the deadline of an earlier one is ignored.
+    // RENAME serial wait_number
     serial: u64,
     /// Whether the follower has not been sent the latest high watermark or log start offset.
     has_update: bool,
@@ -415,7 +416,6 @@ fn schedule_watermark_update(shared: &Shared, cx: &mut Context<'_>, session: &Ar
     }
 }
 
-/// Updates the metrics for one partition of a fetch response.
 fn update_fetch_metrics(shared: &Shared, by_follower: bool, partition: &PartitionRead) {
     let bytes = partition.data.records.as_ref().map_or(0, Records::len);
     let failed = partition.data.error_code != ErrorCode::None.code();

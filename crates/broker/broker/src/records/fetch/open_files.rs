@@ -14,7 +14,9 @@ const COPIED_BYTES_MAX: u64 = 1 << 20;
 
 /// The open files and copied bytes that a response may still use.
 pub(super) struct FileBudget {
+    // RENAME files files_left
     files: u32,
+    // RENAME copied_bytes copy_bytes_left
     copied_bytes: u64,
 }
 
@@ -49,7 +51,7 @@ impl FileBudget {
             let Piece::File(range) = piece else { continue };
             match range.read() {
                 Ok(bytes) => *piece = Piece::Bytes(bytes),
-                // Sending the range reports the error.
+                // Keep the file range. The error recurs when the response is sent.
                 Err(_) => self.copied_bytes = 0,
             }
         }

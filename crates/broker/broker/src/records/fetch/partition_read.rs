@@ -16,6 +16,7 @@ pub(super) struct PartitionRead {
     pub(super) key: SessionKey,
     pub(super) data: PartitionData,
     /// High watermark and log start offset that this response reports.
+    // RENAME last_sent sent_offsets
     pub(super) last_sent: Option<(Offset, Offset)>,
     /// Whether the response reports an error or changed offsets.
     pub(super) has_update: bool,
@@ -27,8 +28,9 @@ pub(super) struct PartitionRead {
     pub(super) counters: Option<Arc<TopicCounters>>,
 }
 
-/// Returns whether `error` means that the partition does not exist. As in Kafka, only these errors
-/// have an empty rather than null list of aborted transactions.
+/// Returns whether `error` means that the partition does not exist. As in Kafka, the list of
+/// aborted transactions is empty for these errors, and null for all other errors.
+// RENAME is_missing is_unknown_partition
 fn is_missing(error: ErrorCode) -> bool {
     matches!(
         error,

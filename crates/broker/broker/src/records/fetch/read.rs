@@ -26,6 +26,7 @@ pub(super) struct SessionRead {
     pub(super) partitions: Vec<PartitionRead>,
     pub(super) bytes: u64,
     /// Whether the response must be sent immediately, regardless of `min_bytes`.
+    // RENAME urgent must_respond_now
     pub(super) urgent: bool,
     /// Whether a follower has not been sent the latest high watermark or log start offset.
     pub(super) has_update: bool,
@@ -165,6 +166,7 @@ impl FetchHandler {
     }
 
     /// Returns the error result for a partition that has no replica on this broker.
+    // RENAME not_hosted not_hosted_result
     fn not_hosted(&self, topic: &Topic, key: SessionKey) -> PartitionRead {
         let error = if topic.partition(key.partition).is_some() {
             self.replicas.not_hosted_error(topic.id, key.partition)

@@ -15,7 +15,6 @@ use types::Instant;
 /// value.
 const EVICTION_IDLE_TIME: Duration = Duration::from_secs(120);
 
-/// The reason why a request cannot use its session.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum SessionError {
     /// The session does not exist, or was closed or evicted.
@@ -62,6 +61,7 @@ pub(crate) struct FetchContext {
     /// Sequence number of the request within the session.
     pub(crate) sequence: u64,
     /// Whether this is a full fetch, whose response includes every partition.
+    // RENAME full is_full_fetch
     pub(crate) full: bool,
     /// Sessions whose parked fetch this request has closed, evicted or superseded. Those fetches
     /// must be completed now, because responses on a connection are sent in order.
@@ -81,13 +81,13 @@ pub(crate) struct FetchSessions {
 
 #[derive(Debug, Default)]
 struct SessionCache {
-    /// Keeps the temporary sessions of parked sessionless fetches alive. Keyed by memory address.
+    /// Keeps the temporary sessions of sessionless fetches alive while they are parked. These
+    /// sessions have no ID, so the key is their memory address.
     parked: BTreeMap<usize, Arc<FetchSession>>,
     sessions: BTreeMap<i32, (Instant, Arc<FetchSession>)>,
     /// Consumer sessions, ordered by time of last use.
     lru: BTreeSet<(Instant, i32)>,
     next_id: i32,
-    /// Number of sessions evicted so far.
     evictions: u64,
 }
 
@@ -107,12 +107,15 @@ impl FetchSessions {
     }
 
     /// Finds, opens or closes the session that a request specifies.
+    // RENAME begin resolve_session
     pub(crate) fn begin(
         &self,
         now: Instant,
         request: SessionRequest,
     ) -> Result<FetchContext, SessionError> {
+        // RENAME FINAL FINAL_EPOCH
         const FINAL: i32 = -1;
+        // RENAME INITIAL INITIAL_EPOCH
         const INITIAL: i32 = 0;
         let SessionRequest {
             id,
@@ -152,12 +155,12 @@ impl FetchSessions {
         locked(&self.cache).sessions.len()
     }
 
-    /// Returns how many sessions have been evicted so far.
     pub(crate) fn evictions(&self) -> u64 {
         locked(&self.cache).evictions
     }
 
     /// Closes a session. The client must open a new one to continue.
+    // RENAME end close_session
     pub(crate) fn end(&self, session: &FetchSession) {
         locked(&self.cache).remove(session.id);
         session.close();
@@ -254,6 +257,7 @@ mod tests {
 
     const NOW: Instant = Instant(1_000_000_000);
 
+    // RENAME consumer consumer_request
     fn consumer(id: i32, epoch: i32) -> SessionRequest {
         SessionRequest {
             id,
@@ -263,6 +267,7 @@ mod tests {
         }
     }
 
+    // RENAME replica follower_request
     fn replica(id: i32, epoch: i32, connection: ConnectionId) -> SessionRequest {
         SessionRequest {
             follower: Some(connection),
@@ -395,6 +400,7 @@ mod tests {
         );
     }
 
+    // RENAME fetch parked_fetch
     fn fetch(sequence: u64) -> ParkedFetch {
         ParkedFetch {
             to: ReturnAddress {

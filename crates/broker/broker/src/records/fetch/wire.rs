@@ -35,9 +35,9 @@ pub(super) fn follower_identity(
     (id >= 0).then_some((BrokerId(id), BrokerEpoch(epoch)))
 }
 
-/// Returns whether another broker is fetching records to repair its log. Such a fetch reads like a
-/// consumer's, but needs only `ClusterAction`, like a follower's. It never waits, so the permission
-/// cannot be revoked before the response is sent.
+/// Returns whether another broker is fetching records to repair its log. A repair fetch is served
+/// like a consumer fetch, but is authorized with `ClusterAction` like a follower fetch. It is never
+/// parked, so its permission needs to be checked only once.
 pub(super) fn is_repair(shared: &Shared, request: &Request<'_>, body: &FetchRequest) -> bool {
     let ids = [body.replica_id, body.replica_state.replica_id];
     ids.contains(&BrokerId::DEBUGGING.0)
@@ -50,6 +50,7 @@ pub(super) fn is_repair(shared: &Shared, request: &Request<'_>, body: &FetchRequ
 pub(super) struct ReadLimit {
     pub(super) max_bytes: u64,
     /// Whether to return the first batch even if it exceeds `max_bytes`.
+    // RENAME at_least_one min_one_batch
     pub(super) at_least_one: bool,
 }
 

@@ -55,6 +55,7 @@ struct ProduceContext<'a> {
     image: &'a Image,
     acks: Acks,
     pending: &'a Arc<PendingProduce>,
+    // RENAME verified verification_results
     verified: &'a VerificationResults,
 }
 
@@ -243,6 +244,7 @@ fn produce_partition(
     produced
 }
 
+// RENAME append_produced append_batch
 fn append_produced(
     shared: &Shared,
     cx: &mut Context<'_>,
@@ -271,8 +273,8 @@ fn append_produced(
         }
     };
     let waiter = || {
-        // This must happen under the partition lock. Once that is released, a follower fetch on
-        // another thread may complete the wait.
+        // Register the waiter under the partition lock. Once the lock is released, a follower fetch
+        // on another thread may complete the wait.
         pending.open(slot);
         Waiter::Produce(pending.clone(), slot)
     };
@@ -305,7 +307,6 @@ fn append_produced(
     }
 }
 
-/// Updates the metrics for one partition of a Produce request.
 fn update_produce_metrics(shared: &Shared, error_code: i16) {
     shared.counters.produce_requests.increment();
     if error_code != ErrorCode::None.code() {
@@ -369,7 +370,8 @@ fn respond_or_park(
     }
 }
 
-/// Releases the buffer of a request whose records are appended, unless it is small.
+/// Returns the reply for a request that must wait. Its records are already appended, so its buffer
+/// is released unless it is small.
 fn park(body: &ProduceRequest, pending: &PendingProduce) -> Reply {
     let partitions = body.topic_data.iter().flat_map(|it| &it.partition_data);
     let records = partitions.filter_map(|it| it.records.as_ref());

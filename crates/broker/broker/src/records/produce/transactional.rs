@@ -27,8 +27,10 @@ use crate::transactions::verification::{
 };
 
 /// First version in which the partition leader adds partitions to the transaction.
+// RENAME LEADER_ADDS_VERSION IMPLICIT_ADD_VERSION
 const LEADER_ADDS_VERSION: i16 = 12;
 /// First version that supports `TRANSACTION_ABORTABLE`.
+// RENAME KNOWS_ABORTABLE_VERSION ABORTABLE_ERROR_VERSION
 const KNOWS_ABORTABLE_VERSION: i16 = 11;
 
 /// The transaction that a request belongs to.
@@ -37,6 +39,7 @@ pub(super) struct Transaction {
     id: Text,
     producer_id: ProducerId,
     producer_epoch: ProducerEpoch,
+    // RENAME support client_protocol
     support: ClientTransactionProtocol,
 }
 

@@ -77,7 +77,6 @@ pub(super) fn response_template(body: &ProduceRequest) -> ProduceResponse {
     }
 }
 
-/// Builds a response that fails every partition with `error`.
 pub(super) fn error_response(body: &ProduceRequest, error: ErrorCode) -> ProduceResponse {
     let mut response = response_template(body);
     for (topic, requested) in response.responses.iter_mut().zip(&body.topic_data) {
@@ -100,6 +99,7 @@ pub(super) fn has_errors(response: &ProduceResponse) -> bool {
         .any(|entry| entry.error_code != 0)
 }
 
+// RENAME failed failed_partition
 pub(super) fn failed(
     index: i32,
     error: ErrorCode,

@@ -22,9 +22,9 @@ pub(crate) fn check_listener_name(config: &BrokerConfig, key: &str) -> Result<()
     ))
 }
 
-/// Checks that the PLAIN users in `new` include `login`. The check is skipped if `previous` does
-/// not accept this node's credentials either: the nodes then authenticate as different users, and
-/// this node does not know the other nodes' users.
+/// Checks that the PLAIN users in `new` include `login`, the credentials for inter-node
+/// connections. The check is skipped if `previous` did not include this node's credentials either.
+/// In that case each node has its own user, and this node cannot know which users are needed.
 pub(super) fn check_node_login(
     previous: &SaslConfig,
     new: &SaslConfig,

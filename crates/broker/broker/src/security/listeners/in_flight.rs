@@ -17,8 +17,8 @@ use types::Instant;
 pub(crate) struct InFlightChanges(Mutex<Vec<(NewValues, Instant)>>);
 
 impl InFlightChanges {
-    /// Returns the settings that a new change may be applied to: `committed`, and the result of
-    /// each change in flight.
+    /// Returns every configuration that the controller might apply a new change to: `committed`,
+    /// and the configuration after each in-flight change.
     pub(crate) fn possible_settings(&self, committed: &Config, now: Instant) -> Vec<Config> {
         let mut changes = locked(&self.0);
         let is_committed =

@@ -45,14 +45,17 @@ pub struct ListenerSecurity {
 struct ActiveSettings {
     config: Arc<BrokerConfig>,
     /// Listeners that reject connections.
+    // RENAME closed closed_listeners
     closed: BTreeSet<String>,
     /// Listeners whose committed settings are unusable, with the reason.
+    // RENAME failed failures
     failed: BTreeMap<String, String>,
 }
 
 #[derive(Default)]
 struct State {
     /// The committed settings, with passwords and references as they are stored.
+    // RENAME stored stored_values
     stored: SecurityValues,
     /// Listeners to which committed settings have been applied since startup.
     initialized: BTreeSet<String>,
@@ -158,6 +161,7 @@ impl ListenerSecurity {
     }
 
     /// Returns a value in the form in which it is stored: passwords in ZooKeeper are encrypted.
+    // RENAME encode encode_value
     pub(crate) fn encode(
         &self,
         key: &str,
@@ -214,6 +218,7 @@ impl ListenerSecurity {
     }
 
     /// Builds the settings that `listener` would have if `values` were applied.
+    // RENAME build build_settings
     fn build(&self, listener: &str, values: &SecurityValues) -> Result<ListenerSettings, String> {
         stored_listener_settings(&self.config, listener, values, self.platform.sources())
     }
@@ -232,6 +237,7 @@ impl ListenerSecurity {
         }
     }
 
+    // RENAME apply_to apply_to_listener
     fn apply_to(&self, state: &mut State, listener: &str, reload: StoreReload) {
         let mut values = state.stored.clone();
         values.retain(|key, _| applies_to_listener(key, listener));

@@ -25,6 +25,7 @@ const GCM_NONCE_BYTES: usize = 12;
 const GCM_TAG_BYTES: usize = 16;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
+// RENAME Mode CipherMode
 enum Mode {
     Cbc,
     Gcm,
@@ -37,6 +38,7 @@ enum Direction {
 }
 
 /// The algorithms and their parameters.
+// RENAME Scheme EncryptionScheme
 struct Scheme {
     key_derivation: pbkdf2::Algorithm,
     iterations: NonZeroU32,
@@ -86,6 +88,7 @@ impl Scheme {
 
     /// Encrypts or decrypts `input`. Returns `None` if the initialization vector, the padding or
     /// the authentication tag is invalid.
+    // RENAME run transform
     fn run(
         &self,
         direction: Direction,
@@ -150,6 +153,7 @@ where
     }
 }
 
+// RENAME field find_field
 fn field<'a>(stored: &'a str, name: &str) -> Option<&'a str> {
     let mut fields = stored.split(',');
     fields.find_map(|field| field.trim().strip_prefix(name)?.strip_prefix(':'))

@@ -19,8 +19,8 @@ use super::{ListenerSecurity, password_encoder};
 
 const ALTER_CONFIGS_VERSION: i16 = 1;
 
-/// Merges a broker's dynamic security settings over the cluster-wide defaults. Only earlier
-/// releases allowed such defaults to be set.
+/// Merges a broker's dynamic security settings over the cluster-wide defaults. Such defaults can no
+/// longer be set, but an earlier release may have stored them.
 pub(crate) fn security_values(image: &Image, broker_config: Option<&Config>) -> SecurityValues {
     let defaults = image.config(&ConfigResource::all_brokers());
     defaults

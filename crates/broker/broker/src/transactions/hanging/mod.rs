@@ -45,6 +45,7 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(10);
 const LOOKUP_AGE_MIN: Duration = Duration::from_secs(30);
 /// As in Kafka, a transaction is late once its producer has been idle for the maximum transaction
 /// timeout plus this margin.
+// RENAME LATE_AFTER_TIMEOUT_MS LATE_MARGIN_MS
 const LATE_AFTER_TIMEOUT_MS: i64 = 300_000;
 
 /// Identifies an open transaction in a partition.
@@ -57,6 +58,7 @@ struct TransactionKey {
 }
 
 /// The leader and leader epoch of each `__transaction_state` partition.
+// RENAME Coordinators CoordinatorLeaders
 type Coordinators = BTreeMap<PartitionIndex, (BrokerId, LeaderEpoch)>;
 
 /// Finds and ends hanging transactions in the partitions that this broker leads.
@@ -72,6 +74,7 @@ pub(crate) struct HangingTransactions {
 #[derive(Default)]
 struct State {
     /// When each open transaction was first seen.
+    // RENAME open first_seen_at
     open: BTreeMap<TransactionKey, Instant>,
     /// Transactions that the last lookup found to be hanging, with the coordinators at that time.
     suspected: BTreeMap<TransactionKey, Coordinators>,
@@ -79,6 +82,7 @@ struct State {
     /// Number of locally led partitions whose oldest transaction is late.
     late_partitions: usize,
     /// The last broker that was logged as lacking transaction support.
+    // RENAME warned_about warned_broker
     warned_about: Option<BrokerId>,
 }
 
@@ -105,19 +109,23 @@ impl State {
 
 /// A lookup of the long-running transactions at all coordinators.
 struct Lookup {
+    // RENAME started started_at
     started: Instant,
     /// The transactions as they were when the lookup began.
     suspects: Vec<(TransactionKey, OpenTransaction)>,
     coordinators: Coordinators,
     /// The coordinators that have not responded yet.
+    // RENAME waiting pending_coordinators
     waiting: BTreeSet<BrokerId>,
     evidence: Evidence,
 }
 
 /// The part of a lookup that goes to one coordinator.
 #[derive(Clone, Copy)]
+// RENAME Query CoordinatorQuery
 struct Query {
     /// Identifies the lookup, so that a late response does not count for the next one.
+    // RENAME started lookup_started_at
     started: Instant,
     coordinator: BrokerId,
 }
@@ -235,6 +243,7 @@ impl HangingTransactions {
         }
     }
 
+    // RENAME on_listed on_transactions_listed
     fn on_listed(&self, cx: &mut Context<'_>, query: Query, listed: &ListTransactionsResponse) {
         if listed.error_code != 0 {
             return;

@@ -35,13 +35,14 @@ pub(crate) fn state_name(transaction: &Transaction) -> &'static str {
 }
 
 /// Returns whether `names` requests an unfiltered response and the requester may have one.
+// RENAME is_granted grants_unfiltered
 pub(crate) fn is_granted(access: Access<'_>, names: &[Text]) -> bool {
     names.iter().any(|name| *name == UNFILTERED)
         && access.may(Operation::ClusterAction, Resource::CLUSTER)
 }
 
-/// Returns the response entry which confirms that a listing covers one coordinator partition in one
-/// leader epoch.
+/// Returns the response entry that confirms that the coordinator searched the given partition in
+/// the given leader epoch.
 pub(crate) fn coverage(leadership: Leadership) -> Text {
     let Leadership { partition, epoch } = leadership;
     Text::from(format!("{UNFILTERED}:{}:{}", partition.0, epoch.0))

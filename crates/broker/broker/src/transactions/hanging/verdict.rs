@@ -6,6 +6,7 @@ use types::{PartitionIndex, ProducerEpoch, ProducerId};
 use super::unfiltered::COMMITTED_WITH_EPOCH_BUMP;
 
 /// The state of one transactional id, as its coordinator reported it.
+// RENAME Description TransactionDescription
 pub(super) struct Description {
     pub(super) state: TransactionState,
     /// The coordinator confirmed that it omitted no topic.
@@ -67,7 +68,7 @@ impl Description {
             "Ongoing" if state.producer_epoch > epoch.0 => ABORT,
             "Ongoing" => match state.topics.iter().find(|it| it.topic == topic) {
                 Some(topic) if topic.partitions.contains(&partition.0) => Verdict::Open,
-                // ACLs hide whole topics, never single partitions.
+                // ACLs may hide a whole topic (never a single partition), so this proves nothing.
                 None if !self.is_unfiltered => Verdict::Inconclusive,
                 _ => ABORT,
             },

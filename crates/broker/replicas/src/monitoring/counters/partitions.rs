@@ -42,7 +42,9 @@ impl ReplicaStats {
 pub(super) struct PartitionMetrics {
     replicas: Vec<ReplicaStats>,
     /// Number of replicas whose lock could not be acquired.
+    // RENAME stalled stalled_count
     stalled: usize,
+    // RENAME reassigning reassigning_count
     reassigning: usize,
     lag_max: i64,
 }

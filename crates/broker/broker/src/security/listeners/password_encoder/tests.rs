@@ -4,6 +4,7 @@ use super::*;
 
 /// [`PASSWORD`] as Kafka 3.9.1 encrypted it with [`SECRET`], one line for each combination of
 /// algorithms.
+// RENAME FROM_KAFKA KAFKA_CIPHERTEXTS
 const FROM_KAFKA: &str = include_str!("kafka-3.9.1.txt");
 const PASSWORD: &str = "päss,word:🔑";
 const SECRET: &str = "encoder-sécret";
