@@ -9,6 +9,7 @@ mod error;
 pub mod framing;
 mod message;
 mod payload;
+pub mod prelude;
 mod reader;
 mod tags;
 mod text;

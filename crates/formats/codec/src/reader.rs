@@ -437,4 +437,13 @@ impl Reader {
         }
         Ok(())
     }
+
+    /// Like [`Reader::skip_tags`], but does nothing unless the version is flexible.
+    #[inline]
+    pub fn skip_tags_if(&mut self, flexible: bool, field: &'static str) -> Result<()> {
+        if flexible {
+            self.skip_tags(field)?;
+        }
+        Ok(())
+    }
 }

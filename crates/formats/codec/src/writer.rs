@@ -302,6 +302,20 @@ impl Writer {
         }
     }
 
+    /// Ends a struct that has no tagged fields.
+    #[inline]
+    pub fn empty_tags(&mut self) {
+        self.uvarint(0);
+    }
+
+    /// Like [`Writer::empty_tags`], but does nothing unless the version is flexible.
+    #[inline]
+    pub fn empty_tags_if(&mut self, flexible: bool) {
+        if flexible {
+            self.empty_tags();
+        }
+    }
+
     /// Starts the tagged fields of a struct. Writes a field count of zero, which
     /// [`Writer::begin_tag`] increments.
     pub fn begin_tags(&mut self) -> TagCount {

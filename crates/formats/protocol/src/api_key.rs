@@ -23,6 +23,15 @@ pub struct VersionRange {
 }
 
 impl VersionRange {
+    /// Creates a range without an unstable version.
+    pub(crate) const fn stable(lowest: i16, highest: i16) -> Self {
+        Self {
+            lowest,
+            highest,
+            unstable: None,
+        }
+    }
+
     /// Returns whether `version` is in the range, including the unstable version.
     #[must_use]
     pub fn contains(self, version: i16) -> bool {

@@ -1,5 +1,6 @@
 //! Generates the Rust code for one message: its structs, defaults, decoder and encoder.
 
+mod body;
 mod condition;
 mod read;
 mod write;
@@ -8,6 +9,7 @@ use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
 use super::schema::{Field, FieldType, Message, Versions};
+use body::Body;
 use condition::{Condition, condition};
 
 /// Converts a `CamelCase` name to `snake_case`, treating `KRaft` as one word.
@@ -82,7 +84,8 @@ pub(crate) fn generate_message(message: &Message) -> Result<String, String> {
             .emit_struct(&mut code, definition)
             .map_err(|e| format!("{}.{}: {e}", message.name, definition.name))?;
     }
-    emitter.emit_message_impl(&mut code);
+    let Versions { min, max } = message.versions;
+    let _ = writeln!(code, "impl_message!({}, {min}..={max});", message.name);
     Ok(code)
 }
 
@@ -228,21 +231,30 @@ impl<'a> Emitter<'a> {
         );
         self.emit_flexible_flag(code, definition);
         code.push_str("let mut value = Self::default();\n");
-        for field in definition.fields {
-            self.read_field(code, definition, field)?;
-        }
+        code.push_str(&self.field_statements(definition, Self::read_field)?);
         self.read_tags(code, definition)?;
         code.push_str("Ok(value)\n}\n\n");
         code.push_str(
             "fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {\n",
         );
         self.emit_flexible_flag(code, definition);
-        for field in definition.fields {
-            self.write_field(code, definition, field)?;
-        }
+        code.push_str(&self.field_statements(definition, Self::write_field)?);
         self.write_tags(code, definition)?;
         code.push_str("Ok(())\n}\n}\n\n");
         Ok(())
+    }
+
+    /// Returns the statements that `emit_field` generates for the fields of a struct.
+    fn field_statements(
+        &self,
+        definition: &StructDef<'_>,
+        emit_field: impl Fn(&Self, &mut Body, &StructDef<'_>, &Field) -> Result<(), String>,
+    ) -> Result<String, String> {
+        let mut body = Body::default();
+        for field in definition.fields {
+            emit_field(self, &mut body, definition, field)?;
+        }
+        Ok(body.to_string())
     }
 
     fn emit_flexible_flag(&self, code: &mut String, definition: &StructDef<'_>) {
@@ -347,20 +359,6 @@ impl<'a> Emitter<'a> {
             FieldType::String => 2,
             FieldType::Bytes | FieldType::Records | FieldType::Array(_) => 4,
         })
-    }
-
-    fn emit_message_impl(&self, code: &mut String) {
-        let message = self.message;
-        let Versions { min, max } = message.versions;
-        let _ = write!(
-            code,
-            "impl Message for {name} {{\n\
-             const NAME: &'static str = \"{name}\";\n\
-             const LOWEST_VERSION: i16 = {min};\n\
-             const HIGHEST_VERSION: i16 = {max};\n\
-             }}\n\n",
-            name = message.name,
-        );
     }
 }
 

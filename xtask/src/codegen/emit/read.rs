@@ -4,14 +4,14 @@ use std::fmt::Write as _;
 
 use super::condition::{Condition, condition};
 use super::{
-    Emitter, Field, FieldType, Nullability, Section, StructDef, Versions, field_name, label,
+    Body, Emitter, Field, FieldType, Nullability, Section, StructDef, Versions, field_name, label,
     primitive,
 };
 
 impl Emitter<'_> {
     pub(super) fn read_field(
         &self,
-        code: &mut String,
+        body: &mut Body,
         definition: &StructDef<'_>,
         field: &Field,
     ) -> Result<(), String> {
@@ -40,12 +40,8 @@ impl Emitter<'_> {
         };
         let assignment = format!("value.{} = {expression};", field_name(field));
         match condition.into_expression() {
-            Some(when) => {
-                let _ = writeln!(code, "if {when} {{ {assignment} }}");
-            }
-            None => {
-                let _ = writeln!(code, "{assignment}");
-            }
+            Some(when) => body.push_if(when, assignment, None),
+            None => body.push(assignment),
         }
         Ok(())
     }
@@ -134,21 +130,21 @@ impl Emitter<'_> {
             );
         }
         let name = definition.name;
-        let body = if arms.is_empty() {
-            format!("reader.skip_tags(\"{name}\")?;")
-        } else {
-            format!(
-                "let mut tags = reader.tags(\"{name}\")?;\n\
-                 while let Some(tag) = tags.next(reader)? {{\n\
-                 match tag {{\n\
-                 {arms}_ => tags.skip(reader)?,\n\
-                 }}\n\
-                 }}"
-            )
-        };
+        let read_tags = format!(
+            "let mut tags = reader.tags(\"{name}\")?;\n\
+             while let Some(tag) = tags.next(reader)? {{\n\
+             match tag {{\n\
+             {arms}_ => tags.skip(reader)?,\n\
+             }}\n\
+             }}"
+        );
         match flexible {
-            Condition::When(_) => writeln!(code, "if flexible {{ {body} }}"),
-            _ => writeln!(code, "{body}"),
+            Condition::When(_) if arms.is_empty() => {
+                writeln!(code, "reader.skip_tags_if(flexible, \"{name}\")?;")
+            }
+            Condition::When(_) => writeln!(code, "if flexible {{ {read_tags} }}"),
+            _ if arms.is_empty() => writeln!(code, "reader.skip_tags(\"{name}\")?;"),
+            _ => writeln!(code, "{read_tags}"),
         }
         .map_err(|e| e.to_string())
     }

@@ -4,14 +4,14 @@ use std::fmt::Write as _;
 
 use super::condition::{Condition, condition};
 use super::{
-    Emitter, Field, FieldType, Nullability, Section, StructDef, Versions, field_name, label,
+    Body, Emitter, Field, FieldType, Nullability, Section, StructDef, Versions, field_name, label,
     primitive,
 };
 
 impl Emitter<'_> {
     pub(super) fn write_field(
         &self,
-        code: &mut String,
+        body: &mut Body,
         definition: &StructDef<'_>,
         field: &Field,
     ) -> Result<(), String> {
@@ -36,45 +36,27 @@ impl Emitter<'_> {
         } else {
             write(Nullability::Never)?
         };
-        let version_check = if field.ignorable {
-            None
-        } else {
-            let (set, label) = (
-                self.is_set_expression(definition, field)?,
-                label(definition, field),
-            );
-            let error =
-                format!("return Err(EncodeError::NotInVersion {{ field: {label}, version }});");
-            Some((set, error))
-        };
+        let set = self.is_set_expression(definition, field)?;
+        let reject = format!(
+            "return not_in_version({}, version);",
+            label(definition, field)
+        );
+        let guard = (!field.ignorable).then(|| format!("if {set} {{ {reject} }}"));
         // Tagged fields are written by `write_tags`, so only their version check is emitted here.
         let presence = match field.tag {
             Some((_, tagged)) => condition(tagged, definition.versions),
             None => condition(versions, definition.versions),
         };
         let tagged = field.tag.is_some();
-        match (presence, version_check) {
-            (Condition::Always, _) if tagged => {}
-            (Condition::Always, _) => {
-                let _ = writeln!(code, "{statement}");
-            }
-            (Condition::Never, Some((set, error))) => {
-                let _ = writeln!(code, "if {set} {{ {error} }}");
-            }
+        match (presence, guard) {
+            (Condition::Never, Some(guard)) => body.push(guard),
             (Condition::Never, None) => {}
-            (Condition::When(when), Some((set, error))) if tagged => {
-                let _ = writeln!(code, "if !({when}) && {set} {{ {error} }}");
+            (Condition::When(when), Some(_)) if tagged => {
+                body.push(format!("if !({when}) && {set} {{ {reject} }}"));
             }
-            (Condition::When(_), None) if tagged => {}
-            (Condition::When(when), Some((set, error))) => {
-                let _ = writeln!(
-                    code,
-                    "if {when} {{ {statement} }} else if {set} {{ {error} }}"
-                );
-            }
-            (Condition::When(when), None) => {
-                let _ = writeln!(code, "if {when} {{ {statement} }}");
-            }
+            _ if tagged => {}
+            (Condition::When(when), guard) => body.push_if(when, statement, guard),
+            (Condition::Always, _) => body.push(statement),
         }
         Ok(())
     }
@@ -162,14 +144,14 @@ impl Emitter<'_> {
                  {tag});\n{statement}\nwriter.end_tag(start);\n}}"
             );
         }
-        let body = if fields.is_empty() {
-            "writer.uvarint(0);".to_owned()
-        } else {
-            format!("let count = writer.begin_tags();\n{fields}")
-        };
+        let write_tags = format!("let count = writer.begin_tags();\n{fields}");
         match flexible {
-            Condition::When(_) => writeln!(code, "if flexible {{ {body} }}"),
-            _ => writeln!(code, "{body}"),
+            Condition::When(_) if fields.is_empty() => {
+                writeln!(code, "writer.empty_tags_if(flexible);")
+            }
+            Condition::When(_) => writeln!(code, "if flexible {{ {write_tags} }}"),
+            _ if fields.is_empty() => writeln!(code, "writer.empty_tags();"),
+            _ => writeln!(code, "{write_tags}"),
         }
         .map_err(|e| e.to_string())
     }

@@ -18,8 +18,7 @@ pub(crate) const GENERATED_DIRECTORIES: [&str; 2] = [
     "crates/formats/metadata/src/records",
 ];
 
-const IMPORTS: &str = "use bytes::Bytes;\nuse codec::{DecodeError, EncodeError, Message, Problem, \
-                       Reader, Records, Struct, Text, Writer, required};\nuse types::Uuid;\n\n";
+const IMPORTS: &str = "use codec::prelude::*;\n\n";
 const GENERATED_MOD: &str = "//! All messages and records, and the table of API keys.
 
 pub(crate) mod api_key;
@@ -235,15 +234,16 @@ fn api_key_file(apis: &[(Message, Message)]) -> Result<String, String> {
     );
     for (request, _) in apis {
         let key = request.key.ok_or("a request without a key")?;
-        let _ = writeln!(code, "/// Key {key}.\n{} = {key},", base_name(request));
+        let _ = writeln!(code, "{} = {key},", base_name(request));
     }
     code.push_str("}\n\npub(crate) const ROWS: &[Row] = &[\n");
     for (request, _) in apis {
         let Versions { min, max } = request.versions;
-        let (highest, unstable) = if request.latest_unstable {
-            (max - 1, format!("Some({max})"))
+        let versions = if request.latest_unstable {
+            let highest = max - 1;
+            format!("VersionRange {{ lowest: {min}, highest: {highest}, unstable: Some({max}) }}")
         } else {
-            (max, "None".into())
+            format!("VersionRange::stable({min}, {max})")
         };
         let flexible = if request.flexible.is_empty() {
             i16::MAX
@@ -263,9 +263,8 @@ fn api_key_file(apis: &[(Message, Message)]) -> Result<String, String> {
             .collect();
         let _ = writeln!(
             code,
-            "Row {{ key: ApiKey::{name}, name: \"{name}\", versions: VersionRange {{ lowest: \
-             {min}, highest: {highest}, unstable: {unstable} }}, flexible_from: {flexible}, \
-             listeners: &[{}] }},",
+            "Row {{ key: ApiKey::{name}, name: \"{name}\", versions: {versions}, \
+             flexible_from: {flexible}, listeners: &[{}] }},",
             listeners.join(", "),
             name = base_name(request),
         );

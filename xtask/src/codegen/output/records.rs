@@ -54,7 +54,7 @@ pub(super) fn add_coordinator_files(
         let path = protocol_path(&format!("records/{family}/{module}.rs"));
         files.insert(path, file_with_modules(&description, &modules)?);
         let (key, value) = (&key.name, &value.name);
-        placeholders.add("modules", &format!("/// {description}\npub mod {module};"));
+        placeholders.add("modules", &format!("pub mod {module};"));
         placeholders.add("uses", &format!("pub use {module}::{{{key}, {value}}};"));
         placeholders.add("key_variants", &format!("/// Type {kind}.\n{name}({key}),"));
         placeholders.add(
@@ -124,7 +124,7 @@ pub(super) fn add_metadata_files(files: &mut Files, messages: &[Message]) -> Res
         files.insert(path, head + &emit::generate_message(message)?);
         let mut exported = emit::struct_names(message);
         exported.retain(|name| count[name] == 1);
-        placeholders.add("modules", &format!("/// Record {kind}.\npub mod {module};"));
+        placeholders.add("modules", &format!("pub mod {module};"));
         placeholders.add(
             "uses",
             &format!("pub use {module}::{{{}}};", exported.join(", ")),
@@ -137,13 +137,7 @@ pub(super) fn add_metadata_files(files: &mut Files, messages: &[Message]) -> Res
         placeholders.add("decode", &format!("{kind} => Self::{short}({decode}),"));
         let encode = "record.encode(writer, version)";
         placeholders.add("encode", &format!("Self::{short}(record) => {encode},"));
-        placeholders.add(
-            "from",
-            &format!(
-                "impl From<{name}> for Record {{\nfn from(record: {name}) -> Self \
-                 {{\nSelf::{short}(record)\n}}\n}}\n"
-            ),
-        );
+        placeholders.add("from", &format!("impl_from!({short}, {name});"));
     }
     let code = placeholders.fill(include_str!("../templates/metadata.txt"));
     files.insert("crates/formats/metadata/src/records/mod.rs".into(), code);

@@ -1,10 +1,6 @@
 //! Metadata record 25, `AbortTransactionRecord`.
 
-use bytes::Bytes;
-use codec::{
-    DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-};
-use types::Uuid;
+use codec::prelude::*;
 
 /// The message `AbortTransactionRecord`, versions 0.
 #[derive(Clone, Debug, PartialEq, Default)]
@@ -38,8 +34,4 @@ impl Struct for AbortTransactionRecord {
     }
 }
 
-impl Message for AbortTransactionRecord {
-    const NAME: &'static str = "AbortTransactionRecord";
-    const LOWEST_VERSION: i16 = 0;
-    const HIGHEST_VERSION: i16 = 0;
-}
+impl_message!(AbortTransactionRecord, 0..=0);

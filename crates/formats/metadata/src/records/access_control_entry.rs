@@ -1,10 +1,6 @@
 //! Metadata record 18, `AccessControlEntryRecord`.
 
-use bytes::Bytes;
-use codec::{
-    DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-};
-use types::Uuid;
+use codec::prelude::*;
 
 /// The message `AccessControlEntryRecord`, versions 0.
 #[derive(Clone, Debug, PartialEq, Default)]
@@ -55,13 +51,9 @@ impl Struct for AccessControlEntryRecord {
         writer.text("AccessControlEntryRecord.Host", true, &self.host)?;
         writer.i8(self.operation);
         writer.i8(self.permission_type);
-        writer.uvarint(0);
+        writer.empty_tags();
         Ok(())
     }
 }
 
-impl Message for AccessControlEntryRecord {
-    const NAME: &'static str = "AccessControlEntryRecord";
-    const LOWEST_VERSION: i16 = 0;
-    const HIGHEST_VERSION: i16 = 0;
-}
+impl_message!(AccessControlEntryRecord, 0..=0);

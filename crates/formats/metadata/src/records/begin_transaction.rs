@@ -1,10 +1,6 @@
 //! Metadata record 23, `BeginTransactionRecord`.
 
-use bytes::Bytes;
-use codec::{
-    DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-};
-use types::Uuid;
+use codec::prelude::*;
 
 /// The message `BeginTransactionRecord`, versions 0.
 #[derive(Clone, Debug, PartialEq, Default)]
@@ -38,8 +34,4 @@ impl Struct for BeginTransactionRecord {
     }
 }
 
-impl Message for BeginTransactionRecord {
-    const NAME: &'static str = "BeginTransactionRecord";
-    const LOWEST_VERSION: i16 = 0;
-    const HIGHEST_VERSION: i16 = 0;
-}
+impl_message!(BeginTransactionRecord, 0..=0);

@@ -1,10 +1,6 @@
 //! Metadata record 17, `BrokerRegistrationChangeRecord`.
 
-use bytes::Bytes;
-use codec::{
-    DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-};
-use types::Uuid;
+use codec::prelude::*;
 
 /// The message `BrokerRegistrationChangeRecord`, versions 0-3.
 #[derive(Clone, Debug, PartialEq, Default)]
@@ -54,22 +50,16 @@ impl Struct for BrokerRegistrationChangeRecord {
         writer.i32(self.broker_id);
         writer.i64(self.broker_epoch);
         if !(version >= 1) && self.in_controlled_shutdown != 0 {
-            return Err(EncodeError::NotInVersion {
-                field: "BrokerRegistrationChangeRecord.InControlledShutdown",
+            return not_in_version(
+                "BrokerRegistrationChangeRecord.InControlledShutdown",
                 version,
-            });
+            );
         }
         if !(version >= 2) && !self.log_dirs.is_empty() {
-            return Err(EncodeError::NotInVersion {
-                field: "BrokerRegistrationChangeRecord.LogDirs",
-                version,
-            });
+            return not_in_version("BrokerRegistrationChangeRecord.LogDirs", version);
         }
         if !(version >= 3) && self.cordoned_log_dirs.is_some() {
-            return Err(EncodeError::NotInVersion {
-                field: "BrokerRegistrationChangeRecord.CordonedLogDirs",
-                version,
-            });
+            return not_in_version("BrokerRegistrationChangeRecord.CordonedLogDirs", version);
         }
         let count = writer.begin_tags();
         if self.fenced != 0 {
@@ -105,8 +95,4 @@ impl Struct for BrokerRegistrationChangeRecord {
     }
 }
 
-impl Message for BrokerRegistrationChangeRecord {
-    const NAME: &'static str = "BrokerRegistrationChangeRecord";
-    const LOWEST_VERSION: i16 = 0;
-    const HIGHEST_VERSION: i16 = 3;
-}
+impl_message!(BrokerRegistrationChangeRecord, 0..=3);

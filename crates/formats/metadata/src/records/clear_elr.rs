@@ -1,10 +1,6 @@
 //! Metadata record 28, `ClearElrRecord`.
 
-use bytes::Bytes;
-use codec::{
-    DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-};
-use types::Uuid;
+use codec::prelude::*;
 
 /// The message `ClearElrRecord`, versions 0.
 #[derive(Clone, Debug, PartialEq, Default)]
@@ -23,13 +19,9 @@ impl Struct for ClearElrRecord {
 
     fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
         writer.text("ClearElrRecord.TopicName", true, &self.topic_name)?;
-        writer.uvarint(0);
+        writer.empty_tags();
         Ok(())
     }
 }
 
-impl Message for ClearElrRecord {
-    const NAME: &'static str = "ClearElrRecord";
-    const LOWEST_VERSION: i16 = 0;
-    const HIGHEST_VERSION: i16 = 0;
-}
+impl_message!(ClearElrRecord, 0..=0);

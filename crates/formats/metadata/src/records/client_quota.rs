@@ -1,10 +1,6 @@
 //! Metadata record 14, `ClientQuotaRecord`.
 
-use bytes::Bytes;
-use codec::{
-    DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-};
-use types::Uuid;
+use codec::prelude::*;
 
 /// The message `ClientQuotaRecord`, versions 0.
 #[derive(Clone, Debug, PartialEq, Default)]
@@ -35,7 +31,7 @@ impl Struct for ClientQuotaRecord {
         writer.text("ClientQuotaRecord.Key", true, &self.key)?;
         writer.f64(self.value);
         writer.bool(self.remove);
-        writer.uvarint(0);
+        writer.empty_tags();
         Ok(())
     }
 }
@@ -70,13 +66,9 @@ impl Struct for EntityData {
     fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
         writer.text("EntityData.EntityType", true, &self.entity_type)?;
         writer.nullable_text("EntityData.EntityName", true, self.entity_name.as_ref())?;
-        writer.uvarint(0);
+        writer.empty_tags();
         Ok(())
     }
 }
 
-impl Message for ClientQuotaRecord {
-    const NAME: &'static str = "ClientQuotaRecord";
-    const LOWEST_VERSION: i16 = 0;
-    const HIGHEST_VERSION: i16 = 0;
-}
+impl_message!(ClientQuotaRecord, 0..=0);

@@ -1,10 +1,6 @@
 //! Metadata record 4, `ConfigRecord`.
 
-use bytes::Bytes;
-use codec::{
-    DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-};
-use types::Uuid;
+use codec::prelude::*;
 
 /// The message `ConfigRecord`, versions 0.
 #[derive(Clone, Debug, PartialEq)]
@@ -46,13 +42,9 @@ impl Struct for ConfigRecord {
         writer.text("ConfigRecord.ResourceName", true, &self.resource_name)?;
         writer.text("ConfigRecord.Name", true, &self.name)?;
         writer.nullable_text("ConfigRecord.Value", true, self.value.as_ref())?;
-        writer.uvarint(0);
+        writer.empty_tags();
         Ok(())
     }
 }
 
-impl Message for ConfigRecord {
-    const NAME: &'static str = "ConfigRecord";
-    const LOWEST_VERSION: i16 = 0;
-    const HIGHEST_VERSION: i16 = 0;
-}
+impl_message!(ConfigRecord, 0..=0);

@@ -1,10 +1,6 @@
 //! Metadata record 10, `DelegationTokenRecord`.
 
-use bytes::Bytes;
-use codec::{
-    DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-};
-use types::Uuid;
+use codec::prelude::*;
 
 /// The message `DelegationTokenRecord`, versions 0.
 #[derive(Clone, Debug, PartialEq, Default)]
@@ -47,13 +43,9 @@ impl Struct for DelegationTokenRecord {
         writer.i64(self.max_timestamp);
         writer.i64(self.expiration_timestamp);
         writer.text("DelegationTokenRecord.TokenId", true, &self.token_id)?;
-        writer.uvarint(0);
+        writer.empty_tags();
         Ok(())
     }
 }
 
-impl Message for DelegationTokenRecord {
-    const NAME: &'static str = "DelegationTokenRecord";
-    const LOWEST_VERSION: i16 = 0;
-    const HIGHEST_VERSION: i16 = 0;
-}
+impl_message!(DelegationTokenRecord, 0..=0);

@@ -1,10 +1,6 @@
 //! Metadata record 24, `EndTransactionRecord`.
 
-use bytes::Bytes;
-use codec::{
-    DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-};
-use types::Uuid;
+use codec::prelude::*;
 
 /// The message `EndTransactionRecord`, versions 0.
 #[derive(Clone, Debug, PartialEq, Default)]
@@ -18,13 +14,9 @@ impl Struct for EndTransactionRecord {
     }
 
     fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-        writer.uvarint(0);
+        writer.empty_tags();
         Ok(())
     }
 }
 
-impl Message for EndTransactionRecord {
-    const NAME: &'static str = "EndTransactionRecord";
-    const LOWEST_VERSION: i16 = 0;
-    const HIGHEST_VERSION: i16 = 0;
-}
+impl_message!(EndTransactionRecord, 0..=0);

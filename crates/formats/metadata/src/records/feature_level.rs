@@ -1,10 +1,6 @@
 //! Metadata record 12, `FeatureLevelRecord`.
 
-use bytes::Bytes;
-use codec::{
-    DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-};
-use types::Uuid;
+use codec::prelude::*;
 
 /// The message `FeatureLevelRecord`, versions 0.
 #[derive(Clone, Debug, PartialEq, Default)]
@@ -27,13 +23,9 @@ impl Struct for FeatureLevelRecord {
     fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
         writer.text("FeatureLevelRecord.Name", true, &self.name)?;
         writer.i16(self.feature_level);
-        writer.uvarint(0);
+        writer.empty_tags();
         Ok(())
     }
 }
 
-impl Message for FeatureLevelRecord {
-    const NAME: &'static str = "FeatureLevelRecord";
-    const LOWEST_VERSION: i16 = 0;
-    const HIGHEST_VERSION: i16 = 0;
-}
+impl_message!(FeatureLevelRecord, 0..=0);

@@ -1,10 +1,6 @@
 //! Metadata record 7, `FenceBrokerRecord`.
 
-use bytes::Bytes;
-use codec::{
-    DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-};
-use types::Uuid;
+use codec::prelude::*;
 
 /// The message `FenceBrokerRecord`, versions 0.
 #[derive(Clone, Debug, PartialEq, Default)]
@@ -27,13 +23,9 @@ impl Struct for FenceBrokerRecord {
     fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
         writer.i32(self.id);
         writer.i64(self.epoch);
-        writer.uvarint(0);
+        writer.empty_tags();
         Ok(())
     }
 }
 
-impl Message for FenceBrokerRecord {
-    const NAME: &'static str = "FenceBrokerRecord";
-    const LOWEST_VERSION: i16 = 0;
-    const HIGHEST_VERSION: i16 = 0;
-}
+impl_message!(FenceBrokerRecord, 0..=0);

@@ -1,58 +1,31 @@
 //! Metadata records: one module per record type, and the [`Record`] enum.
 
-/// Record 25.
 pub mod abort_transaction;
-/// Record 18.
 pub mod access_control_entry;
-/// Record 23.
 pub mod begin_transaction;
-/// Record 17.
 pub mod broker_registration_change;
-/// Record 28.
 pub mod clear_elr;
-/// Record 14.
 pub mod client_quota;
-/// Record 4.
 pub mod config;
-/// Record 10.
 pub mod delegation_token;
-/// Record 24.
 pub mod end_transaction;
-/// Record 12.
 pub mod feature_level;
-/// Record 7.
 pub mod fence_broker;
-/// Record 20.
 pub mod no_op;
-/// Record 3.
 pub mod partition;
-/// Record 5.
 pub mod partition_change;
-/// Record 15.
 pub mod producer_ids;
-/// Record 0.
 pub mod register_broker;
-/// Record 27.
 pub mod register_controller;
-/// Record 19.
 pub mod remove_access_control_entry;
-/// Record 26.
 pub mod remove_delegation_token;
-/// Record 9.
 pub mod remove_topic;
-/// Record 22.
 pub mod remove_user_scram_credential;
-/// Record 2.
 pub mod topic;
-/// Record 8.
 pub mod unfence_broker;
-/// Record 1.
 pub mod unregister_broker;
-/// Record 29.
 pub mod unregister_controller;
-/// Record 11.
 pub mod user_scram_credential;
-/// Record 21.
 pub mod zk_migration_state;
 pub use abort_transaction::AbortTransactionRecord;
 pub use access_control_entry::AccessControlEntryRecord;
@@ -350,164 +323,41 @@ impl Record {
     }
 }
 
-impl From<RegisterBrokerRecord> for Record {
-    fn from(record: RegisterBrokerRecord) -> Self {
-        Self::RegisterBroker(record)
-    }
+/// Implements the conversion from a record struct to its [`Record`] variant.
+macro_rules! impl_from {
+    ($variant:ident, $record:ident) => {
+        impl From<$record> for Record {
+            fn from(record: $record) -> Self {
+                Self::$variant(record)
+            }
+        }
+    };
 }
 
-impl From<UnregisterBrokerRecord> for Record {
-    fn from(record: UnregisterBrokerRecord) -> Self {
-        Self::UnregisterBroker(record)
-    }
-}
-
-impl From<TopicRecord> for Record {
-    fn from(record: TopicRecord) -> Self {
-        Self::Topic(record)
-    }
-}
-
-impl From<PartitionRecord> for Record {
-    fn from(record: PartitionRecord) -> Self {
-        Self::Partition(record)
-    }
-}
-
-impl From<ConfigRecord> for Record {
-    fn from(record: ConfigRecord) -> Self {
-        Self::Config(record)
-    }
-}
-
-impl From<PartitionChangeRecord> for Record {
-    fn from(record: PartitionChangeRecord) -> Self {
-        Self::PartitionChange(record)
-    }
-}
-
-impl From<FenceBrokerRecord> for Record {
-    fn from(record: FenceBrokerRecord) -> Self {
-        Self::FenceBroker(record)
-    }
-}
-
-impl From<UnfenceBrokerRecord> for Record {
-    fn from(record: UnfenceBrokerRecord) -> Self {
-        Self::UnfenceBroker(record)
-    }
-}
-
-impl From<RemoveTopicRecord> for Record {
-    fn from(record: RemoveTopicRecord) -> Self {
-        Self::RemoveTopic(record)
-    }
-}
-
-impl From<DelegationTokenRecord> for Record {
-    fn from(record: DelegationTokenRecord) -> Self {
-        Self::DelegationToken(record)
-    }
-}
-
-impl From<UserScramCredentialRecord> for Record {
-    fn from(record: UserScramCredentialRecord) -> Self {
-        Self::UserScramCredential(record)
-    }
-}
-
-impl From<FeatureLevelRecord> for Record {
-    fn from(record: FeatureLevelRecord) -> Self {
-        Self::FeatureLevel(record)
-    }
-}
-
-impl From<ClientQuotaRecord> for Record {
-    fn from(record: ClientQuotaRecord) -> Self {
-        Self::ClientQuota(record)
-    }
-}
-
-impl From<ProducerIdsRecord> for Record {
-    fn from(record: ProducerIdsRecord) -> Self {
-        Self::ProducerIds(record)
-    }
-}
-
-impl From<BrokerRegistrationChangeRecord> for Record {
-    fn from(record: BrokerRegistrationChangeRecord) -> Self {
-        Self::BrokerRegistrationChange(record)
-    }
-}
-
-impl From<AccessControlEntryRecord> for Record {
-    fn from(record: AccessControlEntryRecord) -> Self {
-        Self::AccessControlEntry(record)
-    }
-}
-
-impl From<RemoveAccessControlEntryRecord> for Record {
-    fn from(record: RemoveAccessControlEntryRecord) -> Self {
-        Self::RemoveAccessControlEntry(record)
-    }
-}
-
-impl From<NoOpRecord> for Record {
-    fn from(record: NoOpRecord) -> Self {
-        Self::NoOp(record)
-    }
-}
-
-impl From<ZkMigrationStateRecord> for Record {
-    fn from(record: ZkMigrationStateRecord) -> Self {
-        Self::ZkMigrationState(record)
-    }
-}
-
-impl From<RemoveUserScramCredentialRecord> for Record {
-    fn from(record: RemoveUserScramCredentialRecord) -> Self {
-        Self::RemoveUserScramCredential(record)
-    }
-}
-
-impl From<BeginTransactionRecord> for Record {
-    fn from(record: BeginTransactionRecord) -> Self {
-        Self::BeginTransaction(record)
-    }
-}
-
-impl From<EndTransactionRecord> for Record {
-    fn from(record: EndTransactionRecord) -> Self {
-        Self::EndTransaction(record)
-    }
-}
-
-impl From<AbortTransactionRecord> for Record {
-    fn from(record: AbortTransactionRecord) -> Self {
-        Self::AbortTransaction(record)
-    }
-}
-
-impl From<RemoveDelegationTokenRecord> for Record {
-    fn from(record: RemoveDelegationTokenRecord) -> Self {
-        Self::RemoveDelegationToken(record)
-    }
-}
-
-impl From<RegisterControllerRecord> for Record {
-    fn from(record: RegisterControllerRecord) -> Self {
-        Self::RegisterController(record)
-    }
-}
-
-impl From<ClearElrRecord> for Record {
-    fn from(record: ClearElrRecord) -> Self {
-        Self::ClearElr(record)
-    }
-}
-
-impl From<UnregisterControllerRecord> for Record {
-    fn from(record: UnregisterControllerRecord) -> Self {
-        Self::UnregisterController(record)
-    }
-}
+impl_from!(RegisterBroker, RegisterBrokerRecord);
+impl_from!(UnregisterBroker, UnregisterBrokerRecord);
+impl_from!(Topic, TopicRecord);
+impl_from!(Partition, PartitionRecord);
+impl_from!(Config, ConfigRecord);
+impl_from!(PartitionChange, PartitionChangeRecord);
+impl_from!(FenceBroker, FenceBrokerRecord);
+impl_from!(UnfenceBroker, UnfenceBrokerRecord);
+impl_from!(RemoveTopic, RemoveTopicRecord);
+impl_from!(DelegationToken, DelegationTokenRecord);
+impl_from!(UserScramCredential, UserScramCredentialRecord);
+impl_from!(FeatureLevel, FeatureLevelRecord);
+impl_from!(ClientQuota, ClientQuotaRecord);
+impl_from!(ProducerIds, ProducerIdsRecord);
+impl_from!(BrokerRegistrationChange, BrokerRegistrationChangeRecord);
+impl_from!(AccessControlEntry, AccessControlEntryRecord);
+impl_from!(RemoveAccessControlEntry, RemoveAccessControlEntryRecord);
+impl_from!(NoOp, NoOpRecord);
+impl_from!(ZkMigrationState, ZkMigrationStateRecord);
+impl_from!(RemoveUserScramCredential, RemoveUserScramCredentialRecord);
+impl_from!(BeginTransaction, BeginTransactionRecord);
+impl_from!(EndTransaction, EndTransactionRecord);
+impl_from!(AbortTransaction, AbortTransactionRecord);
+impl_from!(RemoveDelegationToken, RemoveDelegationTokenRecord);
+impl_from!(RegisterController, RegisterControllerRecord);
+impl_from!(ClearElr, ClearElrRecord);
+impl_from!(UnregisterController, UnregisterControllerRecord);

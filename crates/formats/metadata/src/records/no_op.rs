@@ -1,10 +1,6 @@
 //! Metadata record 20, `NoOpRecord`.
 
-use bytes::Bytes;
-use codec::{
-    DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-};
-use types::Uuid;
+use codec::prelude::*;
 
 /// The message `NoOpRecord`, versions 0.
 #[derive(Clone, Debug, PartialEq, Default)]
@@ -18,13 +14,9 @@ impl Struct for NoOpRecord {
     }
 
     fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-        writer.uvarint(0);
+        writer.empty_tags();
         Ok(())
     }
 }
 
-impl Message for NoOpRecord {
-    const NAME: &'static str = "NoOpRecord";
-    const LOWEST_VERSION: i16 = 0;
-    const HIGHEST_VERSION: i16 = 0;
-}
+impl_message!(NoOpRecord, 0..=0);

@@ -1,10 +1,6 @@
 //! Metadata record 3, `PartitionRecord`.
 
-use bytes::Bytes;
-use codec::{
-    DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-};
-use types::Uuid;
+use codec::prelude::*;
 
 /// The message `PartitionRecord`, versions 0-2.
 #[derive(Clone, Debug, PartialEq)]
@@ -114,22 +110,13 @@ impl Struct for PartitionRecord {
         if version >= 1 {
             writer.values("PartitionRecord.Directories", true, &self.directories)?;
         } else if !self.directories.is_empty() {
-            return Err(EncodeError::NotInVersion {
-                field: "PartitionRecord.Directories",
-                version,
-            });
+            return not_in_version("PartitionRecord.Directories", version);
         }
         if !(version >= 2) && self.eligible_leader_replicas.is_some() {
-            return Err(EncodeError::NotInVersion {
-                field: "PartitionRecord.EligibleLeaderReplicas",
-                version,
-            });
+            return not_in_version("PartitionRecord.EligibleLeaderReplicas", version);
         }
         if !(version >= 2) && self.last_known_elr.is_some() {
-            return Err(EncodeError::NotInVersion {
-                field: "PartitionRecord.LastKnownElr",
-                version,
-            });
+            return not_in_version("PartitionRecord.LastKnownElr", version);
         }
         let count = writer.begin_tags();
         if self.leader_recovery_state != 0 {
@@ -160,8 +147,4 @@ impl Struct for PartitionRecord {
     }
 }
 
-impl Message for PartitionRecord {
-    const NAME: &'static str = "PartitionRecord";
-    const LOWEST_VERSION: i16 = 0;
-    const HIGHEST_VERSION: i16 = 2;
-}
+impl_message!(PartitionRecord, 0..=2);

@@ -1,10 +1,6 @@
 //! Metadata record 5, `PartitionChangeRecord`.
 
-use bytes::Bytes;
-use codec::{
-    DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-};
-use types::Uuid;
+use codec::prelude::*;
 
 /// The message `PartitionChangeRecord`, versions 0-2.
 #[derive(Clone, Debug, PartialEq)]
@@ -99,22 +95,13 @@ impl Struct for PartitionChangeRecord {
         writer.i32(self.partition_id);
         writer.uuid(self.topic_id);
         if !(version >= 1) && self.directories.is_some() {
-            return Err(EncodeError::NotInVersion {
-                field: "PartitionChangeRecord.Directories",
-                version,
-            });
+            return not_in_version("PartitionChangeRecord.Directories", version);
         }
         if !(version >= 2) && self.eligible_leader_replicas.is_some() {
-            return Err(EncodeError::NotInVersion {
-                field: "PartitionChangeRecord.EligibleLeaderReplicas",
-                version,
-            });
+            return not_in_version("PartitionChangeRecord.EligibleLeaderReplicas", version);
         }
         if !(version >= 2) && self.last_known_elr.is_some() {
-            return Err(EncodeError::NotInVersion {
-                field: "PartitionChangeRecord.LastKnownElr",
-                version,
-            });
+            return not_in_version("PartitionChangeRecord.LastKnownElr", version);
         }
         let count = writer.begin_tags();
         if self.isr.is_some() {
@@ -191,8 +178,4 @@ impl Struct for PartitionChangeRecord {
     }
 }
 
-impl Message for PartitionChangeRecord {
-    const NAME: &'static str = "PartitionChangeRecord";
-    const LOWEST_VERSION: i16 = 0;
-    const HIGHEST_VERSION: i16 = 2;
-}
+impl_message!(PartitionChangeRecord, 0..=2);

@@ -1,10 +1,6 @@
 //! Metadata record 15, `ProducerIdsRecord`.
 
-use bytes::Bytes;
-use codec::{
-    DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-};
-use types::Uuid;
+use codec::prelude::*;
 
 /// The message `ProducerIdsRecord`, versions 0.
 #[derive(Clone, Debug, PartialEq)]
@@ -41,13 +37,9 @@ impl Struct for ProducerIdsRecord {
         writer.i32(self.broker_id);
         writer.i64(self.broker_epoch);
         writer.i64(self.next_producer_id);
-        writer.uvarint(0);
+        writer.empty_tags();
         Ok(())
     }
 }
 
-impl Message for ProducerIdsRecord {
-    const NAME: &'static str = "ProducerIdsRecord";
-    const LOWEST_VERSION: i16 = 0;
-    const HIGHEST_VERSION: i16 = 0;
-}
+impl_message!(ProducerIdsRecord, 0..=0);

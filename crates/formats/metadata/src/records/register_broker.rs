@@ -1,10 +1,6 @@
 //! Metadata record 0, `RegisterBrokerRecord`.
 
-use bytes::Bytes;
-use codec::{
-    DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-};
-use types::Uuid;
+use codec::prelude::*;
 
 /// The message `RegisterBrokerRecord`, versions 0-4.
 #[derive(Clone, Debug, PartialEq)]
@@ -90,10 +86,7 @@ impl Struct for RegisterBrokerRecord {
         if version >= 2 {
             writer.bool(self.is_migrating_zk_broker);
         } else if self.is_migrating_zk_broker {
-            return Err(EncodeError::NotInVersion {
-                field: "RegisterBrokerRecord.IsMigratingZkBroker",
-                version,
-            });
+            return not_in_version("RegisterBrokerRecord.IsMigratingZkBroker", version);
         }
         writer.uuid(self.incarnation_id);
         writer.i64(self.broker_epoch);
@@ -114,22 +107,13 @@ impl Struct for RegisterBrokerRecord {
         if version >= 1 {
             writer.bool(self.in_controlled_shutdown);
         } else if self.in_controlled_shutdown {
-            return Err(EncodeError::NotInVersion {
-                field: "RegisterBrokerRecord.InControlledShutdown",
-                version,
-            });
+            return not_in_version("RegisterBrokerRecord.InControlledShutdown", version);
         }
         if !(version >= 3) && !self.log_dirs.is_empty() {
-            return Err(EncodeError::NotInVersion {
-                field: "RegisterBrokerRecord.LogDirs",
-                version,
-            });
+            return not_in_version("RegisterBrokerRecord.LogDirs", version);
         }
         if !(version >= 4) && self.cordoned_log_dirs.is_some() {
-            return Err(EncodeError::NotInVersion {
-                field: "RegisterBrokerRecord.CordonedLogDirs",
-                version,
-            });
+            return not_in_version("RegisterBrokerRecord.CordonedLogDirs", version);
         }
         let count = writer.begin_tags();
         if version >= 3 && !self.log_dirs.is_empty() {
@@ -180,7 +164,7 @@ impl Struct for BrokerEndpoint {
         writer.text("BrokerEndpoint.Host", true, &self.host)?;
         writer.u16(self.port);
         writer.i16(self.security_protocol);
-        writer.uvarint(0);
+        writer.empty_tags();
         Ok(())
     }
 }
@@ -210,13 +194,9 @@ impl Struct for BrokerFeature {
         writer.text("BrokerFeature.Name", true, &self.name)?;
         writer.i16(self.min_supported_version);
         writer.i16(self.max_supported_version);
-        writer.uvarint(0);
+        writer.empty_tags();
         Ok(())
     }
 }
 
-impl Message for RegisterBrokerRecord {
-    const NAME: &'static str = "RegisterBrokerRecord";
-    const LOWEST_VERSION: i16 = 0;
-    const HIGHEST_VERSION: i16 = 4;
-}
+impl_message!(RegisterBrokerRecord, 0..=4);

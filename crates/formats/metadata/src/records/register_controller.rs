@@ -1,10 +1,6 @@
 //! Metadata record 27, `RegisterControllerRecord`.
 
-use bytes::Bytes;
-use codec::{
-    DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-};
-use types::Uuid;
+use codec::prelude::*;
 
 /// The message `RegisterControllerRecord`, versions 0.
 #[derive(Clone, Debug, PartialEq, Default)]
@@ -50,7 +46,7 @@ impl Struct for RegisterControllerRecord {
             &self.features,
             version,
         )?;
-        writer.uvarint(0);
+        writer.empty_tags();
         Ok(())
     }
 }
@@ -84,7 +80,7 @@ impl Struct for ControllerEndpoint {
         writer.text("ControllerEndpoint.Host", true, &self.host)?;
         writer.u16(self.port);
         writer.i16(self.security_protocol);
-        writer.uvarint(0);
+        writer.empty_tags();
         Ok(())
     }
 }
@@ -114,13 +110,9 @@ impl Struct for ControllerFeature {
         writer.text("ControllerFeature.Name", true, &self.name)?;
         writer.i16(self.min_supported_version);
         writer.i16(self.max_supported_version);
-        writer.uvarint(0);
+        writer.empty_tags();
         Ok(())
     }
 }
 
-impl Message for RegisterControllerRecord {
-    const NAME: &'static str = "RegisterControllerRecord";
-    const LOWEST_VERSION: i16 = 0;
-    const HIGHEST_VERSION: i16 = 0;
-}
+impl_message!(RegisterControllerRecord, 0..=0);

@@ -1,10 +1,6 @@
 //! Metadata record 19, `RemoveAccessControlEntryRecord`.
 
-use bytes::Bytes;
-use codec::{
-    DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-};
-use types::Uuid;
+use codec::prelude::*;
 
 /// The message `RemoveAccessControlEntryRecord`, versions 0.
 #[derive(Clone, Debug, PartialEq, Default)]
@@ -23,13 +19,9 @@ impl Struct for RemoveAccessControlEntryRecord {
 
     fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
         writer.uuid(self.id);
-        writer.uvarint(0);
+        writer.empty_tags();
         Ok(())
     }
 }
 
-impl Message for RemoveAccessControlEntryRecord {
-    const NAME: &'static str = "RemoveAccessControlEntryRecord";
-    const LOWEST_VERSION: i16 = 0;
-    const HIGHEST_VERSION: i16 = 0;
-}
+impl_message!(RemoveAccessControlEntryRecord, 0..=0);

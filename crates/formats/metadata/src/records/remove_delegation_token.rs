@@ -1,10 +1,6 @@
 //! Metadata record 26, `RemoveDelegationTokenRecord`.
 
-use bytes::Bytes;
-use codec::{
-    DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-};
-use types::Uuid;
+use codec::prelude::*;
 
 /// The message `RemoveDelegationTokenRecord`, versions 0.
 #[derive(Clone, Debug, PartialEq, Default)]
@@ -23,13 +19,9 @@ impl Struct for RemoveDelegationTokenRecord {
 
     fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
         writer.text("RemoveDelegationTokenRecord.TokenId", true, &self.token_id)?;
-        writer.uvarint(0);
+        writer.empty_tags();
         Ok(())
     }
 }
 
-impl Message for RemoveDelegationTokenRecord {
-    const NAME: &'static str = "RemoveDelegationTokenRecord";
-    const LOWEST_VERSION: i16 = 0;
-    const HIGHEST_VERSION: i16 = 0;
-}
+impl_message!(RemoveDelegationTokenRecord, 0..=0);

@@ -1,10 +1,6 @@
 //! Metadata record 9, `RemoveTopicRecord`.
 
-use bytes::Bytes;
-use codec::{
-    DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-};
-use types::Uuid;
+use codec::prelude::*;
 
 /// The message `RemoveTopicRecord`, versions 0.
 #[derive(Clone, Debug, PartialEq, Default)]
@@ -23,13 +19,9 @@ impl Struct for RemoveTopicRecord {
 
     fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
         writer.uuid(self.topic_id);
-        writer.uvarint(0);
+        writer.empty_tags();
         Ok(())
     }
 }
 
-impl Message for RemoveTopicRecord {
-    const NAME: &'static str = "RemoveTopicRecord";
-    const LOWEST_VERSION: i16 = 0;
-    const HIGHEST_VERSION: i16 = 0;
-}
+impl_message!(RemoveTopicRecord, 0..=0);

@@ -1,10 +1,6 @@
 //! Metadata record 22, `RemoveUserScramCredentialRecord`.
 
-use bytes::Bytes;
-use codec::{
-    DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-};
-use types::Uuid;
+use codec::prelude::*;
 
 /// The message `RemoveUserScramCredentialRecord`, versions 0.
 #[derive(Clone, Debug, PartialEq, Default)]
@@ -27,13 +23,9 @@ impl Struct for RemoveUserScramCredentialRecord {
     fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
         writer.text("RemoveUserScramCredentialRecord.Name", true, &self.name)?;
         writer.i8(self.mechanism);
-        writer.uvarint(0);
+        writer.empty_tags();
         Ok(())
     }
 }
 
-impl Message for RemoveUserScramCredentialRecord {
-    const NAME: &'static str = "RemoveUserScramCredentialRecord";
-    const LOWEST_VERSION: i16 = 0;
-    const HIGHEST_VERSION: i16 = 0;
-}
+impl_message!(RemoveUserScramCredentialRecord, 0..=0);

@@ -1,10 +1,6 @@
 //! Metadata record 2, `TopicRecord`.
 
-use bytes::Bytes;
-use codec::{
-    DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-};
-use types::Uuid;
+use codec::prelude::*;
 
 /// The message `TopicRecord`, versions 0.
 #[derive(Clone, Debug, PartialEq, Default)]
@@ -27,13 +23,9 @@ impl Struct for TopicRecord {
     fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
         writer.text("TopicRecord.Name", true, &self.name)?;
         writer.uuid(self.topic_id);
-        writer.uvarint(0);
+        writer.empty_tags();
         Ok(())
     }
 }
 
-impl Message for TopicRecord {
-    const NAME: &'static str = "TopicRecord";
-    const LOWEST_VERSION: i16 = 0;
-    const HIGHEST_VERSION: i16 = 0;
-}
+impl_message!(TopicRecord, 0..=0);

@@ -1,10 +1,6 @@
 //! Metadata record 8, `UnfenceBrokerRecord`.
 
-use bytes::Bytes;
-use codec::{
-    DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-};
-use types::Uuid;
+use codec::prelude::*;
 
 /// The message `UnfenceBrokerRecord`, versions 0.
 #[derive(Clone, Debug, PartialEq, Default)]
@@ -27,13 +23,9 @@ impl Struct for UnfenceBrokerRecord {
     fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
         writer.i32(self.id);
         writer.i64(self.epoch);
-        writer.uvarint(0);
+        writer.empty_tags();
         Ok(())
     }
 }
 
-impl Message for UnfenceBrokerRecord {
-    const NAME: &'static str = "UnfenceBrokerRecord";
-    const LOWEST_VERSION: i16 = 0;
-    const HIGHEST_VERSION: i16 = 0;
-}
+impl_message!(UnfenceBrokerRecord, 0..=0);

@@ -1,10 +1,6 @@
 //! Metadata record 1, `UnregisterBrokerRecord`.
 
-use bytes::Bytes;
-use codec::{
-    DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-};
-use types::Uuid;
+use codec::prelude::*;
 
 /// The message `UnregisterBrokerRecord`, versions 0.
 #[derive(Clone, Debug, PartialEq, Default)]
@@ -27,13 +23,9 @@ impl Struct for UnregisterBrokerRecord {
     fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
         writer.i32(self.broker_id);
         writer.i64(self.broker_epoch);
-        writer.uvarint(0);
+        writer.empty_tags();
         Ok(())
     }
 }
 
-impl Message for UnregisterBrokerRecord {
-    const NAME: &'static str = "UnregisterBrokerRecord";
-    const LOWEST_VERSION: i16 = 0;
-    const HIGHEST_VERSION: i16 = 0;
-}
+impl_message!(UnregisterBrokerRecord, 0..=0);

@@ -1,10 +1,6 @@
 //! Metadata record 29, `UnregisterControllerRecord`.
 
-use bytes::Bytes;
-use codec::{
-    DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-};
-use types::Uuid;
+use codec::prelude::*;
 
 /// The message `UnregisterControllerRecord`, versions 0.
 #[derive(Clone, Debug, PartialEq, Default)]
@@ -23,13 +19,9 @@ impl Struct for UnregisterControllerRecord {
 
     fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
         writer.i32(self.controller_id);
-        writer.uvarint(0);
+        writer.empty_tags();
         Ok(())
     }
 }
 
-impl Message for UnregisterControllerRecord {
-    const NAME: &'static str = "UnregisterControllerRecord";
-    const LOWEST_VERSION: i16 = 0;
-    const HIGHEST_VERSION: i16 = 0;
-}
+impl_message!(UnregisterControllerRecord, 0..=0);

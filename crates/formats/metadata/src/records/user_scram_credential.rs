@@ -1,10 +1,6 @@
 //! Metadata record 11, `UserScramCredentialRecord`.
 
-use bytes::Bytes;
-use codec::{
-    DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-};
-use types::Uuid;
+use codec::prelude::*;
 
 /// The message `UserScramCredentialRecord`, versions 0.
 #[derive(Clone, Debug, PartialEq, Default)]
@@ -51,13 +47,9 @@ impl Struct for UserScramCredentialRecord {
             &self.server_key,
         )?;
         writer.i32(self.iterations);
-        writer.uvarint(0);
+        writer.empty_tags();
         Ok(())
     }
 }
 
-impl Message for UserScramCredentialRecord {
-    const NAME: &'static str = "UserScramCredentialRecord";
-    const LOWEST_VERSION: i16 = 0;
-    const HIGHEST_VERSION: i16 = 0;
-}
+impl_message!(UserScramCredentialRecord, 0..=0);

@@ -1,10 +1,6 @@
 //! Metadata record 21, `ZkMigrationStateRecord`.
 
-use bytes::Bytes;
-use codec::{
-    DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-};
-use types::Uuid;
+use codec::prelude::*;
 
 /// The message `ZkMigrationStateRecord`, versions 0.
 #[derive(Clone, Debug, PartialEq, Default)]
@@ -23,13 +19,9 @@ impl Struct for ZkMigrationStateRecord {
 
     fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
         writer.i8(self.zk_migration_state);
-        writer.uvarint(0);
+        writer.empty_tags();
         Ok(())
     }
 }
 
-impl Message for ZkMigrationStateRecord {
-    const NAME: &'static str = "ZkMigrationStateRecord";
-    const LOWEST_VERSION: i16 = 0;
-    const HIGHEST_VERSION: i16 = 0;
-}
+impl_message!(ZkMigrationStateRecord, 0..=0);

@@ -4,11 +4,7 @@ pub use request::AddOffsetsToTxnRequest;
 pub use response::AddOffsetsToTxnResponse;
 
 pub mod request {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `AddOffsetsToTxnRequest`, versions 0-4.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -32,9 +28,7 @@ pub mod request {
             value.producer_id = reader.i64("AddOffsetsToTxnRequest.ProducerId")?;
             value.producer_epoch = reader.i16("AddOffsetsToTxnRequest.ProducerEpoch")?;
             value.group_id = reader.text("AddOffsetsToTxnRequest.GroupId", flexible)?;
-            if flexible {
-                reader.skip_tags("AddOffsetsToTxnRequest")?;
-            }
+            reader.skip_tags_if(flexible, "AddOffsetsToTxnRequest")?;
             Ok(value)
         }
 
@@ -48,26 +42,16 @@ pub mod request {
             writer.i64(self.producer_id);
             writer.i16(self.producer_epoch);
             writer.text("AddOffsetsToTxnRequest.GroupId", flexible, &self.group_id)?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
 
-    impl Message for AddOffsetsToTxnRequest {
-        const NAME: &'static str = "AddOffsetsToTxnRequest";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 4;
-    }
+    impl_message!(AddOffsetsToTxnRequest, 0..=4);
 }
 
 pub mod response {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `AddOffsetsToTxnResponse`, versions 0-4.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -84,9 +68,7 @@ pub mod response {
             let mut value = Self::default();
             value.throttle_time_ms = reader.i32("AddOffsetsToTxnResponse.ThrottleTimeMs")?;
             value.error_code = reader.i16("AddOffsetsToTxnResponse.ErrorCode")?;
-            if flexible {
-                reader.skip_tags("AddOffsetsToTxnResponse")?;
-            }
+            reader.skip_tags_if(flexible, "AddOffsetsToTxnResponse")?;
             Ok(value)
         }
 
@@ -94,18 +76,12 @@ pub mod response {
             let flexible = version >= 3;
             writer.i32(self.throttle_time_ms);
             writer.i16(self.error_code);
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
 
-    impl Message for AddOffsetsToTxnResponse {
-        const NAME: &'static str = "AddOffsetsToTxnResponse";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 4;
-    }
+    impl_message!(AddOffsetsToTxnResponse, 0..=4);
 }
 
 impl crate::Request for AddOffsetsToTxnRequest {

@@ -9,11 +9,7 @@ pub use response::{
 };
 
 pub mod request {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `AddPartitionsToTxnRequest`, versions 0-5.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -47,16 +43,10 @@ pub mod request {
                     "AddPartitionsToTxnRequest.V3AndBelowTransactionalId",
                     flexible,
                 )?;
-            }
-            if version <= 3 {
                 value.v3_and_below_producer_id =
                     reader.i64("AddPartitionsToTxnRequest.V3AndBelowProducerId")?;
-            }
-            if version <= 3 {
                 value.v3_and_below_producer_epoch =
                     reader.i16("AddPartitionsToTxnRequest.V3AndBelowProducerEpoch")?;
-            }
-            if version <= 3 {
                 value.v3_and_below_topics = reader.structs(
                     "AddPartitionsToTxnRequest.V3AndBelowTopics",
                     flexible,
@@ -64,9 +54,7 @@ pub mod request {
                     version,
                 )?;
             }
-            if flexible {
-                reader.skip_tags("AddPartitionsToTxnRequest")?;
-            }
+            reader.skip_tags_if(flexible, "AddPartitionsToTxnRequest")?;
             Ok(value)
         }
 
@@ -80,10 +68,7 @@ pub mod request {
                     version,
                 )?;
             } else if !self.transactions.is_empty() {
-                return Err(EncodeError::NotInVersion {
-                    field: "AddPartitionsToTxnRequest.Transactions",
-                    version,
-                });
+                return not_in_version("AddPartitionsToTxnRequest.Transactions", version);
             }
             if version <= 3 {
                 writer.text(
@@ -91,44 +76,30 @@ pub mod request {
                     flexible,
                     &self.v3_and_below_transactional_id,
                 )?;
-            } else if !self.v3_and_below_transactional_id.is_empty() {
-                return Err(EncodeError::NotInVersion {
-                    field: "AddPartitionsToTxnRequest.V3AndBelowTransactionalId",
-                    version,
-                });
-            }
-            if version <= 3 {
                 writer.i64(self.v3_and_below_producer_id);
-            } else if self.v3_and_below_producer_id != 0 {
-                return Err(EncodeError::NotInVersion {
-                    field: "AddPartitionsToTxnRequest.V3AndBelowProducerId",
-                    version,
-                });
-            }
-            if version <= 3 {
                 writer.i16(self.v3_and_below_producer_epoch);
-            } else if self.v3_and_below_producer_epoch != 0 {
-                return Err(EncodeError::NotInVersion {
-                    field: "AddPartitionsToTxnRequest.V3AndBelowProducerEpoch",
-                    version,
-                });
-            }
-            if version <= 3 {
                 writer.structs(
                     "AddPartitionsToTxnRequest.V3AndBelowTopics",
                     flexible,
                     &self.v3_and_below_topics,
                     version,
                 )?;
-            } else if !self.v3_and_below_topics.is_empty() {
-                return Err(EncodeError::NotInVersion {
-                    field: "AddPartitionsToTxnRequest.V3AndBelowTopics",
+            } else if !self.v3_and_below_transactional_id.is_empty() {
+                return not_in_version(
+                    "AddPartitionsToTxnRequest.V3AndBelowTransactionalId",
                     version,
-                });
+                );
+            } else if self.v3_and_below_producer_id != 0 {
+                return not_in_version("AddPartitionsToTxnRequest.V3AndBelowProducerId", version);
+            } else if self.v3_and_below_producer_epoch != 0 {
+                return not_in_version(
+                    "AddPartitionsToTxnRequest.V3AndBelowProducerEpoch",
+                    version,
+                );
+            } else if !self.v3_and_below_topics.is_empty() {
+                return not_in_version("AddPartitionsToTxnRequest.V3AndBelowTopics", version);
             }
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -177,7 +148,7 @@ pub mod request {
                 &self.topics,
                 version,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -197,9 +168,7 @@ pub mod request {
             let mut value = Self::default();
             value.name = reader.text("AddPartitionsToTxnTopic.Name", flexible)?;
             value.partitions = reader.values("AddPartitionsToTxnTopic.Partitions", flexible)?;
-            if flexible {
-                reader.skip_tags("AddPartitionsToTxnTopic")?;
-            }
+            reader.skip_tags_if(flexible, "AddPartitionsToTxnTopic")?;
             Ok(value)
         }
 
@@ -211,26 +180,16 @@ pub mod request {
                 flexible,
                 &self.partitions,
             )?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
 
-    impl Message for AddPartitionsToTxnRequest {
-        const NAME: &'static str = "AddPartitionsToTxnRequest";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 5;
-    }
+    impl_message!(AddPartitionsToTxnRequest, 0..=5);
 }
 
 pub mod response {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `AddPartitionsToTxnResponse`, versions 0-5.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -252,8 +211,6 @@ pub mod response {
             value.throttle_time_ms = reader.i32("AddPartitionsToTxnResponse.ThrottleTimeMs")?;
             if version >= 4 {
                 value.error_code = reader.i16("AddPartitionsToTxnResponse.ErrorCode")?;
-            }
-            if version >= 4 {
                 value.results_by_transaction = reader.structs(
                     "AddPartitionsToTxnResponse.ResultsByTransaction",
                     flexible,
@@ -269,9 +226,7 @@ pub mod response {
                     version,
                 )?;
             }
-            if flexible {
-                reader.skip_tags("AddPartitionsToTxnResponse")?;
-            }
+            reader.skip_tags_if(flexible, "AddPartitionsToTxnResponse")?;
             Ok(value)
         }
 
@@ -280,8 +235,6 @@ pub mod response {
             writer.i32(self.throttle_time_ms);
             if version >= 4 {
                 writer.i16(self.error_code);
-            }
-            if version >= 4 {
                 writer.structs(
                     "AddPartitionsToTxnResponse.ResultsByTransaction",
                     flexible,
@@ -289,10 +242,7 @@ pub mod response {
                     version,
                 )?;
             } else if !self.results_by_transaction.is_empty() {
-                return Err(EncodeError::NotInVersion {
-                    field: "AddPartitionsToTxnResponse.ResultsByTransaction",
-                    version,
-                });
+                return not_in_version("AddPartitionsToTxnResponse.ResultsByTransaction", version);
             }
             if version <= 3 {
                 writer.structs(
@@ -302,14 +252,12 @@ pub mod response {
                     version,
                 )?;
             } else if !self.results_by_topic_v3_and_below.is_empty() {
-                return Err(EncodeError::NotInVersion {
-                    field: "AddPartitionsToTxnResponse.ResultsByTopicV3AndBelow",
+                return not_in_version(
+                    "AddPartitionsToTxnResponse.ResultsByTopicV3AndBelow",
                     version,
-                });
+                );
             }
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -346,7 +294,7 @@ pub mod response {
                 &self.topic_results,
                 version,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -371,9 +319,7 @@ pub mod response {
                 6,
                 version,
             )?;
-            if flexible {
-                reader.skip_tags("AddPartitionsToTxnTopicResult")?;
-            }
+            reader.skip_tags_if(flexible, "AddPartitionsToTxnTopicResult")?;
             Ok(value)
         }
 
@@ -386,9 +332,7 @@ pub mod response {
                 &self.results_by_partition,
                 version,
             )?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -410,9 +354,7 @@ pub mod response {
                 reader.i32("AddPartitionsToTxnPartitionResult.PartitionIndex")?;
             value.partition_error_code =
                 reader.i16("AddPartitionsToTxnPartitionResult.PartitionErrorCode")?;
-            if flexible {
-                reader.skip_tags("AddPartitionsToTxnPartitionResult")?;
-            }
+            reader.skip_tags_if(flexible, "AddPartitionsToTxnPartitionResult")?;
             Ok(value)
         }
 
@@ -420,18 +362,12 @@ pub mod response {
             let flexible = version >= 3;
             writer.i32(self.partition_index);
             writer.i16(self.partition_error_code);
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
 
-    impl Message for AddPartitionsToTxnResponse {
-        const NAME: &'static str = "AddPartitionsToTxnResponse";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 5;
-    }
+    impl_message!(AddPartitionsToTxnResponse, 0..=5);
 }
 
 impl crate::Request for AddPartitionsToTxnRequest {

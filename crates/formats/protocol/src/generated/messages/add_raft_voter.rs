@@ -4,11 +4,7 @@ pub use request::{AddRaftVoterRequest, Listener};
 pub use response::AddRaftVoterResponse;
 
 pub mod request {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `AddRaftVoterRequest`, versions 0-1.
     #[derive(Clone, Debug, PartialEq)]
@@ -73,12 +69,9 @@ pub mod request {
             if version >= 1 {
                 writer.bool(self.ack_when_committed);
             } else if !self.ack_when_committed {
-                return Err(EncodeError::NotInVersion {
-                    field: "AddRaftVoterRequest.AckWhenCommitted",
-                    version,
-                });
+                return not_in_version("AddRaftVoterRequest.AckWhenCommitted", version);
             }
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -108,24 +101,16 @@ pub mod request {
             writer.text("Listener.Name", true, &self.name)?;
             writer.text("Listener.Host", true, &self.host)?;
             writer.u16(self.port);
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for AddRaftVoterRequest {
-        const NAME: &'static str = "AddRaftVoterRequest";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 1;
-    }
+    impl_message!(AddRaftVoterRequest, 0..=1);
 }
 
 pub mod response {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `AddRaftVoterResponse`, versions 0-1.
     #[derive(Clone, Debug, PartialEq)]
@@ -167,16 +152,12 @@ pub mod response {
                 true,
                 self.error_message.as_ref(),
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for AddRaftVoterResponse {
-        const NAME: &'static str = "AddRaftVoterResponse";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 1;
-    }
+    impl_message!(AddRaftVoterResponse, 0..=1);
 }
 
 impl crate::Request for AddRaftVoterRequest {

@@ -4,11 +4,7 @@ pub use request::AllocateProducerIdsRequest;
 pub use response::AllocateProducerIdsResponse;
 
 pub mod request {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `AllocateProducerIdsRequest`, versions 0.
     #[derive(Clone, Debug, PartialEq)]
@@ -40,24 +36,16 @@ pub mod request {
         fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
             writer.i32(self.broker_id);
             writer.i64(self.broker_epoch);
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for AllocateProducerIdsRequest {
-        const NAME: &'static str = "AllocateProducerIdsRequest";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 0;
-    }
+    impl_message!(AllocateProducerIdsRequest, 0..=0);
 }
 
 pub mod response {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `AllocateProducerIdsResponse`, versions 0.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -88,16 +76,12 @@ pub mod response {
             writer.i16(self.error_code);
             writer.i64(self.producer_id_start);
             writer.i32(self.producer_id_len);
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for AllocateProducerIdsResponse {
-        const NAME: &'static str = "AllocateProducerIdsResponse";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 0;
-    }
+    impl_message!(AllocateProducerIdsResponse, 0..=0);
 }
 
 impl crate::Request for AllocateProducerIdsRequest {

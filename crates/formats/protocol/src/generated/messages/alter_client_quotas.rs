@@ -4,11 +4,7 @@ pub use request::{AlterClientQuotasRequest, OpData};
 pub use response::AlterClientQuotasResponse;
 
 pub mod request {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `AlterClientQuotasRequest`, versions 0-1.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -26,9 +22,7 @@ pub mod request {
             value.entries =
                 reader.structs("AlterClientQuotasRequest.Entries", flexible, 3, version)?;
             value.validate_only = reader.bool("AlterClientQuotasRequest.ValidateOnly")?;
-            if flexible {
-                reader.skip_tags("AlterClientQuotasRequest")?;
-            }
+            reader.skip_tags_if(flexible, "AlterClientQuotasRequest")?;
             Ok(value)
         }
 
@@ -41,9 +35,7 @@ pub mod request {
                 version,
             )?;
             writer.bool(self.validate_only);
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -63,9 +55,7 @@ pub mod request {
             let mut value = Self::default();
             value.entity = reader.structs("EntryData.Entity", flexible, 3, version)?;
             value.ops = reader.structs("EntryData.Ops", flexible, 11, version)?;
-            if flexible {
-                reader.skip_tags("EntryData")?;
-            }
+            reader.skip_tags_if(flexible, "EntryData")?;
             Ok(value)
         }
 
@@ -73,9 +63,7 @@ pub mod request {
             let flexible = version >= 1;
             writer.structs("EntryData.Entity", flexible, &self.entity, version)?;
             writer.structs("EntryData.Ops", flexible, &self.ops, version)?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -104,9 +92,7 @@ pub mod request {
             let mut value = Self::default();
             value.entity_type = reader.text("EntityData.EntityType", flexible)?;
             value.entity_name = reader.nullable_text("EntityData.EntityName", flexible)?;
-            if flexible {
-                reader.skip_tags("EntityData")?;
-            }
+            reader.skip_tags_if(flexible, "EntityData")?;
             Ok(value)
         }
 
@@ -114,9 +100,7 @@ pub mod request {
             let flexible = version >= 1;
             writer.text("EntityData.EntityType", flexible, &self.entity_type)?;
             writer.nullable_text("EntityData.EntityName", flexible, self.entity_name.as_ref())?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -139,9 +123,7 @@ pub mod request {
             value.key = reader.text("OpData.Key", flexible)?;
             value.value = reader.f64("OpData.Value")?;
             value.remove = reader.bool("OpData.Remove")?;
-            if flexible {
-                reader.skip_tags("OpData")?;
-            }
+            reader.skip_tags_if(flexible, "OpData")?;
             Ok(value)
         }
 
@@ -150,26 +132,16 @@ pub mod request {
             writer.text("OpData.Key", flexible, &self.key)?;
             writer.f64(self.value);
             writer.bool(self.remove);
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
 
-    impl Message for AlterClientQuotasRequest {
-        const NAME: &'static str = "AlterClientQuotasRequest";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 1;
-    }
+    impl_message!(AlterClientQuotasRequest, 0..=1);
 }
 
 pub mod response {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `AlterClientQuotasResponse`, versions 0-1.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -187,9 +159,7 @@ pub mod response {
             value.throttle_time_ms = reader.i32("AlterClientQuotasResponse.ThrottleTimeMs")?;
             value.entries =
                 reader.structs("AlterClientQuotasResponse.Entries", flexible, 5, version)?;
-            if flexible {
-                reader.skip_tags("AlterClientQuotasResponse")?;
-            }
+            reader.skip_tags_if(flexible, "AlterClientQuotasResponse")?;
             Ok(value)
         }
 
@@ -202,9 +172,7 @@ pub mod response {
                 &self.entries,
                 version,
             )?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -237,9 +205,7 @@ pub mod response {
             value.error_code = reader.i16("EntryData.ErrorCode")?;
             value.error_message = reader.nullable_text("EntryData.ErrorMessage", flexible)?;
             value.entity = reader.structs("EntryData.Entity", flexible, 3, version)?;
-            if flexible {
-                reader.skip_tags("EntryData")?;
-            }
+            reader.skip_tags_if(flexible, "EntryData")?;
             Ok(value)
         }
 
@@ -252,9 +218,7 @@ pub mod response {
                 self.error_message.as_ref(),
             )?;
             writer.structs("EntryData.Entity", flexible, &self.entity, version)?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -283,9 +247,7 @@ pub mod response {
             let mut value = Self::default();
             value.entity_type = reader.text("EntityData.EntityType", flexible)?;
             value.entity_name = reader.nullable_text("EntityData.EntityName", flexible)?;
-            if flexible {
-                reader.skip_tags("EntityData")?;
-            }
+            reader.skip_tags_if(flexible, "EntityData")?;
             Ok(value)
         }
 
@@ -293,18 +255,12 @@ pub mod response {
             let flexible = version >= 1;
             writer.text("EntityData.EntityType", flexible, &self.entity_type)?;
             writer.nullable_text("EntityData.EntityName", flexible, self.entity_name.as_ref())?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
 
-    impl Message for AlterClientQuotasResponse {
-        const NAME: &'static str = "AlterClientQuotasResponse";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 1;
-    }
+    impl_message!(AlterClientQuotasResponse, 0..=1);
 }
 
 impl crate::Request for AlterClientQuotasRequest {

@@ -4,11 +4,7 @@ pub use request::{AlterConfigsRequest, AlterConfigsResource, AlterableConfig};
 pub use response::{AlterConfigsResourceResponse, AlterConfigsResponse};
 
 pub mod request {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `AlterConfigsRequest`, versions 0-2.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -26,9 +22,7 @@ pub mod request {
             value.resources =
                 reader.structs("AlterConfigsRequest.Resources", flexible, 4, version)?;
             value.validate_only = reader.bool("AlterConfigsRequest.ValidateOnly")?;
-            if flexible {
-                reader.skip_tags("AlterConfigsRequest")?;
-            }
+            reader.skip_tags_if(flexible, "AlterConfigsRequest")?;
             Ok(value)
         }
 
@@ -41,9 +35,7 @@ pub mod request {
                 version,
             )?;
             writer.bool(self.validate_only);
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -66,9 +58,7 @@ pub mod request {
             value.resource_type = reader.i8("AlterConfigsResource.ResourceType")?;
             value.resource_name = reader.text("AlterConfigsResource.ResourceName", flexible)?;
             value.configs = reader.structs("AlterConfigsResource.Configs", flexible, 3, version)?;
-            if flexible {
-                reader.skip_tags("AlterConfigsResource")?;
-            }
+            reader.skip_tags_if(flexible, "AlterConfigsResource")?;
             Ok(value)
         }
 
@@ -86,9 +76,7 @@ pub mod request {
                 &self.configs,
                 version,
             )?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -117,9 +105,7 @@ pub mod request {
             let mut value = Self::default();
             value.name = reader.text("AlterableConfig.Name", flexible)?;
             value.value = reader.nullable_text("AlterableConfig.Value", flexible)?;
-            if flexible {
-                reader.skip_tags("AlterableConfig")?;
-            }
+            reader.skip_tags_if(flexible, "AlterableConfig")?;
             Ok(value)
         }
 
@@ -127,26 +113,16 @@ pub mod request {
             let flexible = version >= 2;
             writer.text("AlterableConfig.Name", flexible, &self.name)?;
             writer.nullable_text("AlterableConfig.Value", flexible, self.value.as_ref())?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
 
-    impl Message for AlterConfigsRequest {
-        const NAME: &'static str = "AlterConfigsRequest";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 2;
-    }
+    impl_message!(AlterConfigsRequest, 0..=2);
 }
 
 pub mod response {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `AlterConfigsResponse`, versions 0-2.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -164,9 +140,7 @@ pub mod response {
             value.throttle_time_ms = reader.i32("AlterConfigsResponse.ThrottleTimeMs")?;
             value.responses =
                 reader.structs("AlterConfigsResponse.Responses", flexible, 6, version)?;
-            if flexible {
-                reader.skip_tags("AlterConfigsResponse")?;
-            }
+            reader.skip_tags_if(flexible, "AlterConfigsResponse")?;
             Ok(value)
         }
 
@@ -179,9 +153,7 @@ pub mod response {
                 &self.responses,
                 version,
             )?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -220,9 +192,7 @@ pub mod response {
             value.resource_type = reader.i8("AlterConfigsResourceResponse.ResourceType")?;
             value.resource_name =
                 reader.text("AlterConfigsResourceResponse.ResourceName", flexible)?;
-            if flexible {
-                reader.skip_tags("AlterConfigsResourceResponse")?;
-            }
+            reader.skip_tags_if(flexible, "AlterConfigsResourceResponse")?;
             Ok(value)
         }
 
@@ -240,18 +210,12 @@ pub mod response {
                 flexible,
                 &self.resource_name,
             )?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
 
-    impl Message for AlterConfigsResponse {
-        const NAME: &'static str = "AlterConfigsResponse";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 2;
-    }
+    impl_message!(AlterConfigsResponse, 0..=2);
 }
 
 impl crate::Request for AlterConfigsRequest {

@@ -4,11 +4,7 @@ pub use request::{AlterPartitionRequest, BrokerState};
 pub use response::AlterPartitionResponse;
 
 pub mod request {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `AlterPartitionRequest`, versions 2-3.
     #[derive(Clone, Debug, PartialEq)]
@@ -45,7 +41,7 @@ pub mod request {
             writer.i32(self.broker_id);
             writer.i64(self.broker_epoch);
             writer.structs("AlterPartitionRequest.Topics", true, &self.topics, version)?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -71,7 +67,7 @@ pub mod request {
         fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
             writer.uuid(self.topic_id);
             writer.structs("TopicData.Partitions", true, &self.partitions, version)?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -117,10 +113,7 @@ pub mod request {
             if version <= 2 {
                 writer.values("PartitionData.NewIsr", true, &self.new_isr)?;
             } else if !self.new_isr.is_empty() {
-                return Err(EncodeError::NotInVersion {
-                    field: "PartitionData.NewIsr",
-                    version,
-                });
+                return not_in_version("PartitionData.NewIsr", version);
             }
             if version >= 3 {
                 writer.structs(
@@ -130,14 +123,11 @@ pub mod request {
                     version,
                 )?;
             } else if !self.new_isr_with_epochs.is_empty() {
-                return Err(EncodeError::NotInVersion {
-                    field: "PartitionData.NewIsrWithEpochs",
-                    version,
-                });
+                return not_in_version("PartitionData.NewIsrWithEpochs", version);
             }
             writer.i8(self.leader_recovery_state);
             writer.i32(self.partition_epoch);
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -172,24 +162,16 @@ pub mod request {
         fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
             writer.i32(self.broker_id);
             writer.i64(self.broker_epoch);
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for AlterPartitionRequest {
-        const NAME: &'static str = "AlterPartitionRequest";
-        const LOWEST_VERSION: i16 = 2;
-        const HIGHEST_VERSION: i16 = 3;
-    }
+    impl_message!(AlterPartitionRequest, 2..=3);
 }
 
 pub mod response {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `AlterPartitionResponse`, versions 2-3.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -216,7 +198,7 @@ pub mod response {
             writer.i32(self.throttle_time_ms);
             writer.i16(self.error_code);
             writer.structs("AlterPartitionResponse.Topics", true, &self.topics, version)?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -242,7 +224,7 @@ pub mod response {
         fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
             writer.uuid(self.topic_id);
             writer.structs("TopicData.Partitions", true, &self.partitions, version)?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -288,16 +270,12 @@ pub mod response {
             writer.values("PartitionData.Isr", true, &self.isr)?;
             writer.i8(self.leader_recovery_state);
             writer.i32(self.partition_epoch);
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for AlterPartitionResponse {
-        const NAME: &'static str = "AlterPartitionResponse";
-        const LOWEST_VERSION: i16 = 2;
-        const HIGHEST_VERSION: i16 = 3;
-    }
+    impl_message!(AlterPartitionResponse, 2..=3);
 }
 
 impl crate::Request for AlterPartitionRequest {

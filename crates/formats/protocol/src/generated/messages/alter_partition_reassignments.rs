@@ -6,11 +6,7 @@ pub use response::{
 };
 
 pub mod request {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `AlterPartitionReassignmentsRequest`, versions 0-1.
     #[derive(Clone, Debug, PartialEq)]
@@ -56,10 +52,10 @@ pub mod request {
             if version >= 1 {
                 writer.bool(self.allow_replication_factor_change);
             } else if !self.allow_replication_factor_change {
-                return Err(EncodeError::NotInVersion {
-                    field: "AlterPartitionReassignmentsRequest.AllowReplicationFactorChange",
+                return not_in_version(
+                    "AlterPartitionReassignmentsRequest.AllowReplicationFactorChange",
                     version,
-                });
+                );
             }
             writer.structs(
                 "AlterPartitionReassignmentsRequest.Topics",
@@ -67,7 +63,7 @@ pub mod request {
                 &self.topics,
                 version,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -98,7 +94,7 @@ pub mod request {
                 &self.partitions,
                 version,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -128,24 +124,16 @@ pub mod request {
                 true,
                 self.replicas.as_ref(),
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for AlterPartitionReassignmentsRequest {
-        const NAME: &'static str = "AlterPartitionReassignmentsRequest";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 1;
-    }
+    impl_message!(AlterPartitionReassignmentsRequest, 0..=1);
 }
 
 pub mod response {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `AlterPartitionReassignmentsResponse`, versions 0-1.
     #[derive(Clone, Debug, PartialEq)]
@@ -213,7 +201,7 @@ pub mod response {
                 &self.responses,
                 version,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -245,7 +233,7 @@ pub mod response {
                 &self.partitions,
                 version,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -290,16 +278,12 @@ pub mod response {
                 true,
                 self.error_message.as_ref(),
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for AlterPartitionReassignmentsResponse {
-        const NAME: &'static str = "AlterPartitionReassignmentsResponse";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 1;
-    }
+    impl_message!(AlterPartitionReassignmentsResponse, 0..=1);
 }
 
 impl crate::Request for AlterPartitionReassignmentsRequest {

@@ -6,11 +6,7 @@ pub use response::{
 };
 
 pub mod request {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `AlterReplicaLogDirsRequest`, versions 1-2.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -24,9 +20,7 @@ pub mod request {
             let flexible = version >= 2;
             let mut value = Self::default();
             value.dirs = reader.structs("AlterReplicaLogDirsRequest.Dirs", flexible, 3, version)?;
-            if flexible {
-                reader.skip_tags("AlterReplicaLogDirsRequest")?;
-            }
+            reader.skip_tags_if(flexible, "AlterReplicaLogDirsRequest")?;
             Ok(value)
         }
 
@@ -38,9 +32,7 @@ pub mod request {
                 &self.dirs,
                 version,
             )?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -60,9 +52,7 @@ pub mod request {
             let mut value = Self::default();
             value.path = reader.text("AlterReplicaLogDir.Path", flexible)?;
             value.topics = reader.structs("AlterReplicaLogDir.Topics", flexible, 3, version)?;
-            if flexible {
-                reader.skip_tags("AlterReplicaLogDir")?;
-            }
+            reader.skip_tags_if(flexible, "AlterReplicaLogDir")?;
             Ok(value)
         }
 
@@ -70,9 +60,7 @@ pub mod request {
             let flexible = version >= 2;
             writer.text("AlterReplicaLogDir.Path", flexible, &self.path)?;
             writer.structs("AlterReplicaLogDir.Topics", flexible, &self.topics, version)?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -92,9 +80,7 @@ pub mod request {
             let mut value = Self::default();
             value.name = reader.text("AlterReplicaLogDirTopic.Name", flexible)?;
             value.partitions = reader.values("AlterReplicaLogDirTopic.Partitions", flexible)?;
-            if flexible {
-                reader.skip_tags("AlterReplicaLogDirTopic")?;
-            }
+            reader.skip_tags_if(flexible, "AlterReplicaLogDirTopic")?;
             Ok(value)
         }
 
@@ -106,26 +92,16 @@ pub mod request {
                 flexible,
                 &self.partitions,
             )?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
 
-    impl Message for AlterReplicaLogDirsRequest {
-        const NAME: &'static str = "AlterReplicaLogDirsRequest";
-        const LOWEST_VERSION: i16 = 1;
-        const HIGHEST_VERSION: i16 = 2;
-    }
+    impl_message!(AlterReplicaLogDirsRequest, 1..=2);
 }
 
 pub mod response {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `AlterReplicaLogDirsResponse`, versions 1-2.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -143,9 +119,7 @@ pub mod response {
             value.throttle_time_ms = reader.i32("AlterReplicaLogDirsResponse.ThrottleTimeMs")?;
             value.results =
                 reader.structs("AlterReplicaLogDirsResponse.Results", flexible, 3, version)?;
-            if flexible {
-                reader.skip_tags("AlterReplicaLogDirsResponse")?;
-            }
+            reader.skip_tags_if(flexible, "AlterReplicaLogDirsResponse")?;
             Ok(value)
         }
 
@@ -158,9 +132,7 @@ pub mod response {
                 &self.results,
                 version,
             )?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -185,9 +157,7 @@ pub mod response {
                 6,
                 version,
             )?;
-            if flexible {
-                reader.skip_tags("AlterReplicaLogDirTopicResult")?;
-            }
+            reader.skip_tags_if(flexible, "AlterReplicaLogDirTopicResult")?;
             Ok(value)
         }
 
@@ -204,9 +174,7 @@ pub mod response {
                 &self.partitions,
                 version,
             )?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -227,9 +195,7 @@ pub mod response {
             value.partition_index =
                 reader.i32("AlterReplicaLogDirPartitionResult.PartitionIndex")?;
             value.error_code = reader.i16("AlterReplicaLogDirPartitionResult.ErrorCode")?;
-            if flexible {
-                reader.skip_tags("AlterReplicaLogDirPartitionResult")?;
-            }
+            reader.skip_tags_if(flexible, "AlterReplicaLogDirPartitionResult")?;
             Ok(value)
         }
 
@@ -237,18 +203,12 @@ pub mod response {
             let flexible = version >= 2;
             writer.i32(self.partition_index);
             writer.i16(self.error_code);
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
 
-    impl Message for AlterReplicaLogDirsResponse {
-        const NAME: &'static str = "AlterReplicaLogDirsResponse";
-        const LOWEST_VERSION: i16 = 1;
-        const HIGHEST_VERSION: i16 = 2;
-    }
+    impl_message!(AlterReplicaLogDirsResponse, 1..=2);
 }
 
 impl crate::Request for AlterReplicaLogDirsRequest {

@@ -10,11 +10,7 @@ pub use response::{
 };
 
 pub mod request {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `AlterShareGroupOffsetsRequest`, versions 0.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -47,7 +43,7 @@ pub mod request {
                 &self.topics,
                 version,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -87,7 +83,7 @@ pub mod request {
                 &self.partitions,
                 version,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -115,24 +111,16 @@ pub mod request {
         fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
             writer.i32(self.partition_index);
             writer.i64(self.start_offset);
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for AlterShareGroupOffsetsRequest {
-        const NAME: &'static str = "AlterShareGroupOffsetsRequest";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 0;
-    }
+    impl_message!(AlterShareGroupOffsetsRequest, 0..=0);
 }
 
 pub mod response {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `AlterShareGroupOffsetsResponse`, versions 0.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -178,7 +166,7 @@ pub mod response {
                 &self.responses,
                 version,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -223,7 +211,7 @@ pub mod response {
                 &self.partitions,
                 version,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -259,16 +247,12 @@ pub mod response {
                 true,
                 self.error_message.as_ref(),
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for AlterShareGroupOffsetsResponse {
-        const NAME: &'static str = "AlterShareGroupOffsetsResponse";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 0;
-    }
+    impl_message!(AlterShareGroupOffsetsResponse, 0..=0);
 }
 
 impl crate::Request for AlterShareGroupOffsetsRequest {

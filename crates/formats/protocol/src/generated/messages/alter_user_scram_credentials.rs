@@ -6,11 +6,7 @@ pub use request::{
 pub use response::{AlterUserScramCredentialsResponse, AlterUserScramCredentialsResult};
 
 pub mod request {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `AlterUserScramCredentialsRequest`, versions 0.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -53,7 +49,7 @@ pub mod request {
                 &self.upsertions,
                 version,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -79,7 +75,7 @@ pub mod request {
         fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
             writer.text("ScramCredentialDeletion.Name", true, &self.name)?;
             writer.i8(self.mechanism);
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -122,24 +118,16 @@ pub mod request {
                 true,
                 &self.salted_password,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for AlterUserScramCredentialsRequest {
-        const NAME: &'static str = "AlterUserScramCredentialsRequest";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 0;
-    }
+    impl_message!(AlterUserScramCredentialsRequest, 0..=0);
 }
 
 pub mod response {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `AlterUserScramCredentialsResponse`, versions 0.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -173,7 +161,7 @@ pub mod response {
                 &self.results,
                 version,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -218,16 +206,12 @@ pub mod response {
                 true,
                 self.error_message.as_ref(),
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for AlterUserScramCredentialsResponse {
-        const NAME: &'static str = "AlterUserScramCredentialsResponse";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 0;
-    }
+    impl_message!(AlterUserScramCredentialsResponse, 0..=0);
 }
 
 impl crate::Request for AlterUserScramCredentialsRequest {

@@ -4,11 +4,7 @@ pub use request::ApiVersionsRequest;
 pub use response::{ApiVersion, ApiVersionsResponse, FinalizedFeatureKey, SupportedFeatureKey};
 
 pub mod request {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `ApiVersionsRequest`, versions 0-5.
     #[derive(Clone, Debug, PartialEq)]
@@ -41,21 +37,15 @@ pub mod request {
             if version >= 3 {
                 value.client_software_name =
                     reader.text("ApiVersionsRequest.ClientSoftwareName", flexible)?;
-            }
-            if version >= 3 {
                 value.client_software_version =
                     reader.text("ApiVersionsRequest.ClientSoftwareVersion", flexible)?;
             }
             if version >= 5 {
                 value.cluster_id =
                     reader.nullable_text("ApiVersionsRequest.ClusterId", flexible)?;
-            }
-            if version >= 5 {
                 value.node_id = reader.i32("ApiVersionsRequest.NodeId")?;
             }
-            if flexible {
-                reader.skip_tags("ApiVersionsRequest")?;
-            }
+            reader.skip_tags_if(flexible, "ApiVersionsRequest")?;
             Ok(value)
         }
 
@@ -67,8 +57,6 @@ pub mod request {
                     flexible,
                     &self.client_software_name,
                 )?;
-            }
-            if version >= 3 {
                 writer.text(
                     "ApiVersionsRequest.ClientSoftwareVersion",
                     flexible,
@@ -81,30 +69,18 @@ pub mod request {
                     flexible,
                     self.cluster_id.as_ref(),
                 )?;
-            }
-            if version >= 5 {
                 writer.i32(self.node_id);
             }
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
 
-    impl Message for ApiVersionsRequest {
-        const NAME: &'static str = "ApiVersionsRequest";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 5;
-    }
+    impl_message!(ApiVersionsRequest, 0..=5);
 }
 
 pub mod response {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `ApiVersionsResponse`, versions 0-5.
     #[derive(Clone, Debug, PartialEq)]
@@ -250,9 +226,7 @@ pub mod response {
             value.api_key = reader.i16("ApiVersion.ApiKey")?;
             value.min_version = reader.i16("ApiVersion.MinVersion")?;
             value.max_version = reader.i16("ApiVersion.MaxVersion")?;
-            if flexible {
-                reader.skip_tags("ApiVersion")?;
-            }
+            reader.skip_tags_if(flexible, "ApiVersion")?;
             Ok(value)
         }
 
@@ -261,9 +235,7 @@ pub mod response {
             writer.i16(self.api_key);
             writer.i16(self.min_version);
             writer.i16(self.max_version);
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -293,7 +265,7 @@ pub mod response {
             writer.text("SupportedFeatureKey.Name", true, &self.name)?;
             writer.i16(self.min_version);
             writer.i16(self.max_version);
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -323,16 +295,12 @@ pub mod response {
             writer.text("FinalizedFeatureKey.Name", true, &self.name)?;
             writer.i16(self.max_version_level);
             writer.i16(self.min_version_level);
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for ApiVersionsResponse {
-        const NAME: &'static str = "ApiVersionsResponse";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 5;
-    }
+    impl_message!(ApiVersionsResponse, 0..=5);
 }
 
 impl crate::Request for ApiVersionsRequest {

@@ -4,11 +4,7 @@ pub use request::{BeginQuorumEpochRequest, LeaderEndpoint};
 pub use response::{BeginQuorumEpochResponse, NodeEndpoint};
 
 pub mod request {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `BeginQuorumEpochRequest`, versions 0-1.
     #[derive(Clone, Debug, PartialEq)]
@@ -53,9 +49,7 @@ pub mod request {
                     version,
                 )?;
             }
-            if flexible {
-                reader.skip_tags("BeginQuorumEpochRequest")?;
-            }
+            reader.skip_tags_if(flexible, "BeginQuorumEpochRequest")?;
             Ok(value)
         }
 
@@ -83,9 +77,7 @@ pub mod request {
                     version,
                 )?;
             }
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -105,9 +97,7 @@ pub mod request {
             let mut value = Self::default();
             value.topic_name = reader.text("TopicData.TopicName", flexible)?;
             value.partitions = reader.structs("TopicData.Partitions", flexible, 12, version)?;
-            if flexible {
-                reader.skip_tags("TopicData")?;
-            }
+            reader.skip_tags_if(flexible, "TopicData")?;
             Ok(value)
         }
 
@@ -115,9 +105,7 @@ pub mod request {
             let flexible = version >= 1;
             writer.text("TopicData.TopicName", flexible, &self.topic_name)?;
             writer.structs("TopicData.Partitions", flexible, &self.partitions, version)?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -145,9 +133,7 @@ pub mod request {
             }
             value.leader_id = reader.i32("PartitionData.LeaderId")?;
             value.leader_epoch = reader.i32("PartitionData.LeaderEpoch")?;
-            if flexible {
-                reader.skip_tags("PartitionData")?;
-            }
+            reader.skip_tags_if(flexible, "PartitionData")?;
             Ok(value)
         }
 
@@ -159,9 +145,7 @@ pub mod request {
             }
             writer.i32(self.leader_id);
             writer.i32(self.leader_epoch);
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -191,24 +175,16 @@ pub mod request {
             writer.text("LeaderEndpoint.Name", true, &self.name)?;
             writer.text("LeaderEndpoint.Host", true, &self.host)?;
             writer.u16(self.port);
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for BeginQuorumEpochRequest {
-        const NAME: &'static str = "BeginQuorumEpochRequest";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 1;
-    }
+    impl_message!(BeginQuorumEpochRequest, 0..=1);
 }
 
 pub mod response {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `BeginQuorumEpochResponse`, versions 0-1.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -257,10 +233,7 @@ pub mod response {
                 version,
             )?;
             if !(version >= 1) && !self.node_endpoints.is_empty() {
-                return Err(EncodeError::NotInVersion {
-                    field: "BeginQuorumEpochResponse.NodeEndpoints",
-                    version,
-                });
+                return not_in_version("BeginQuorumEpochResponse.NodeEndpoints", version);
             }
             if flexible {
                 let count = writer.begin_tags();
@@ -294,9 +267,7 @@ pub mod response {
             let mut value = Self::default();
             value.topic_name = reader.text("TopicData.TopicName", flexible)?;
             value.partitions = reader.structs("TopicData.Partitions", flexible, 14, version)?;
-            if flexible {
-                reader.skip_tags("TopicData")?;
-            }
+            reader.skip_tags_if(flexible, "TopicData")?;
             Ok(value)
         }
 
@@ -304,9 +275,7 @@ pub mod response {
             let flexible = version >= 1;
             writer.text("TopicData.TopicName", flexible, &self.topic_name)?;
             writer.structs("TopicData.Partitions", flexible, &self.partitions, version)?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -332,9 +301,7 @@ pub mod response {
             value.error_code = reader.i16("PartitionData.ErrorCode")?;
             value.leader_id = reader.i32("PartitionData.LeaderId")?;
             value.leader_epoch = reader.i32("PartitionData.LeaderEpoch")?;
-            if flexible {
-                reader.skip_tags("PartitionData")?;
-            }
+            reader.skip_tags_if(flexible, "PartitionData")?;
             Ok(value)
         }
 
@@ -344,9 +311,7 @@ pub mod response {
             writer.i16(self.error_code);
             writer.i32(self.leader_id);
             writer.i32(self.leader_epoch);
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -376,16 +341,12 @@ pub mod response {
             writer.i32(self.node_id);
             writer.text("NodeEndpoint.Host", true, &self.host)?;
             writer.u16(self.port);
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for BeginQuorumEpochResponse {
-        const NAME: &'static str = "BeginQuorumEpochResponse";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 1;
-    }
+    impl_message!(BeginQuorumEpochResponse, 0..=1);
 }
 
 impl crate::Request for BeginQuorumEpochRequest {

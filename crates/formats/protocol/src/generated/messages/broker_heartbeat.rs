@@ -4,11 +4,7 @@ pub use request::{BrokerHeartbeatRequest, LogEnd};
 pub use response::BrokerHeartbeatResponse;
 
 pub mod request {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `BrokerHeartbeatRequest`, versions 0-2.
     #[derive(Clone, Debug, PartialEq)]
@@ -110,16 +106,10 @@ pub mod request {
             writer.bool(self.want_fence);
             writer.bool(self.want_shut_down);
             if !(version >= 1) && !self.offline_log_dirs.is_empty() {
-                return Err(EncodeError::NotInVersion {
-                    field: "BrokerHeartbeatRequest.OfflineLogDirs",
-                    version,
-                });
+                return not_in_version("BrokerHeartbeatRequest.OfflineLogDirs", version);
             }
             if !(version >= 2) && self.cordoned_log_dirs.is_some() {
-                return Err(EncodeError::NotInVersion {
-                    field: "BrokerHeartbeatRequest.CordonedLogDirs",
-                    version,
-                });
+                return not_in_version("BrokerHeartbeatRequest.CordonedLogDirs", version);
             }
             let count = writer.begin_tags();
             if version >= 1 && !self.offline_log_dirs.is_empty() {
@@ -212,24 +202,16 @@ pub mod request {
             writer.i32(self.leader_epoch);
             writer.i32(self.last_epoch);
             writer.i64(self.end_offset);
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for BrokerHeartbeatRequest {
-        const NAME: &'static str = "BrokerHeartbeatRequest";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 2;
-    }
+    impl_message!(BrokerHeartbeatRequest, 0..=2);
 }
 
 pub mod response {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `BrokerHeartbeatResponse`, versions 0-2.
     #[derive(Clone, Debug, PartialEq)]
@@ -276,16 +258,12 @@ pub mod response {
             writer.bool(self.is_caught_up);
             writer.bool(self.is_fenced);
             writer.bool(self.should_shut_down);
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for BrokerHeartbeatResponse {
-        const NAME: &'static str = "BrokerHeartbeatResponse";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 2;
-    }
+    impl_message!(BrokerHeartbeatResponse, 0..=2);
 }
 
 impl crate::Request for BrokerHeartbeatRequest {

@@ -4,11 +4,7 @@ pub use request::{BrokerRegistrationRequest, Feature, Listener};
 pub use response::BrokerRegistrationResponse;
 
 pub mod request {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `BrokerRegistrationRequest`, versions 0-4.
     #[derive(Clone, Debug, PartialEq)]
@@ -99,10 +95,7 @@ pub mod request {
             if version >= 1 {
                 writer.bool(self.is_migrating_zk_broker);
             } else if self.is_migrating_zk_broker {
-                return Err(EncodeError::NotInVersion {
-                    field: "BrokerRegistrationRequest.IsMigratingZkBroker",
-                    version,
-                });
+                return not_in_version("BrokerRegistrationRequest.IsMigratingZkBroker", version);
             }
             if version >= 2 {
                 writer.values("BrokerRegistrationRequest.LogDirs", true, &self.log_dirs)?;
@@ -110,7 +103,7 @@ pub mod request {
             if version >= 3 {
                 writer.i64(self.previous_broker_epoch);
             }
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -144,7 +137,7 @@ pub mod request {
             writer.text("Listener.Host", true, &self.host)?;
             writer.u16(self.port);
             writer.i16(self.security_protocol);
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -174,24 +167,16 @@ pub mod request {
             writer.text("Feature.Name", true, &self.name)?;
             writer.i16(self.min_supported_version);
             writer.i16(self.max_supported_version);
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for BrokerRegistrationRequest {
-        const NAME: &'static str = "BrokerRegistrationRequest";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 4;
-    }
+    impl_message!(BrokerRegistrationRequest, 0..=4);
 }
 
 pub mod response {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `BrokerRegistrationResponse`, versions 0-4.
     #[derive(Clone, Debug, PartialEq)]
@@ -228,16 +213,12 @@ pub mod response {
             writer.i32(self.throttle_time_ms);
             writer.i16(self.error_code);
             writer.i64(self.broker_epoch);
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for BrokerRegistrationResponse {
-        const NAME: &'static str = "BrokerRegistrationResponse";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 4;
-    }
+    impl_message!(BrokerRegistrationResponse, 0..=4);
 }
 
 impl crate::Request for BrokerRegistrationRequest {

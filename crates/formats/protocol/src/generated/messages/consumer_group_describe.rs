@@ -6,11 +6,7 @@ pub use response::{
 };
 
 pub mod request {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `ConsumerGroupDescribeRequest`, versions 0-1.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -38,24 +34,16 @@ pub mod request {
                 &self.group_ids,
             )?;
             writer.bool(self.include_authorized_operations);
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for ConsumerGroupDescribeRequest {
-        const NAME: &'static str = "ConsumerGroupDescribeRequest";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 1;
-    }
+    impl_message!(ConsumerGroupDescribeRequest, 0..=1);
 }
 
 pub mod response {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `ConsumerGroupDescribeResponse`, versions 0-1.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -84,7 +72,7 @@ pub mod response {
                 &self.groups,
                 version,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -158,7 +146,7 @@ pub mod response {
             writer.text("DescribedGroup.AssignorName", true, &self.assignor_name)?;
             writer.structs("DescribedGroup.Members", true, &self.members, version)?;
             writer.i32(self.authorized_operations);
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -251,7 +239,7 @@ pub mod response {
             if version >= 1 {
                 writer.i8(self.member_type);
             }
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -281,7 +269,7 @@ pub mod response {
             writer.uuid(self.topic_id);
             writer.text("TopicPartitions.TopicName", true, &self.topic_name)?;
             writer.values("TopicPartitions.Partitions", true, &self.partitions)?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -309,16 +297,12 @@ pub mod response {
                 &self.topic_partitions,
                 version,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for ConsumerGroupDescribeResponse {
-        const NAME: &'static str = "ConsumerGroupDescribeResponse";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 1;
-    }
+    impl_message!(ConsumerGroupDescribeResponse, 0..=1);
 }
 
 impl crate::Request for ConsumerGroupDescribeRequest {

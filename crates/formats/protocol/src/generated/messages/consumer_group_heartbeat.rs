@@ -4,11 +4,7 @@ pub use request::ConsumerGroupHeartbeatRequest;
 pub use response::{Assignment, ConsumerGroupHeartbeatResponse};
 
 pub mod request {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `ConsumerGroupHeartbeatRequest`, versions 0-1.
     #[derive(Clone, Debug, PartialEq)]
@@ -116,10 +112,10 @@ pub mod request {
                     self.subscribed_topic_regex.as_ref(),
                 )?;
             } else if self.subscribed_topic_regex.is_some() {
-                return Err(EncodeError::NotInVersion {
-                    field: "ConsumerGroupHeartbeatRequest.SubscribedTopicRegex",
+                return not_in_version(
+                    "ConsumerGroupHeartbeatRequest.SubscribedTopicRegex",
                     version,
-                });
+                );
             }
             writer.nullable_text(
                 "ConsumerGroupHeartbeatRequest.ServerAssignor",
@@ -132,7 +128,7 @@ pub mod request {
                 self.topic_partitions.as_ref(),
                 version,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -158,24 +154,16 @@ pub mod request {
         fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
             writer.uuid(self.topic_id);
             writer.values("TopicPartitions.Partitions", true, &self.partitions)?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for ConsumerGroupHeartbeatRequest {
-        const NAME: &'static str = "ConsumerGroupHeartbeatRequest";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 1;
-    }
+    impl_message!(ConsumerGroupHeartbeatRequest, 0..=1);
 }
 
 pub mod response {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `ConsumerGroupHeartbeatResponse`, versions 0-1.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -232,7 +220,7 @@ pub mod response {
             writer.i32(self.member_epoch);
             writer.i32(self.heartbeat_interval_ms);
             writer.nullable_struct(self.assignment.as_ref(), version)?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -260,7 +248,7 @@ pub mod response {
                 &self.topic_partitions,
                 version,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -286,16 +274,12 @@ pub mod response {
         fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
             writer.uuid(self.topic_id);
             writer.values("TopicPartitions.Partitions", true, &self.partitions)?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for ConsumerGroupHeartbeatResponse {
-        const NAME: &'static str = "ConsumerGroupHeartbeatResponse";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 1;
-    }
+    impl_message!(ConsumerGroupHeartbeatResponse, 0..=1);
 }
 
 impl crate::Request for ConsumerGroupHeartbeatRequest {

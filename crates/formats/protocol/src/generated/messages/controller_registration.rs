@@ -4,11 +4,7 @@ pub use request::{ControllerRegistrationRequest, Feature, Listener};
 pub use response::ControllerRegistrationResponse;
 
 pub mod request {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `ControllerRegistrationRequest`, versions 0.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -56,7 +52,7 @@ pub mod request {
                 &self.features,
                 version,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -90,7 +86,7 @@ pub mod request {
             writer.text("Listener.Host", true, &self.host)?;
             writer.u16(self.port);
             writer.i16(self.security_protocol);
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -120,24 +116,16 @@ pub mod request {
             writer.text("Feature.Name", true, &self.name)?;
             writer.i16(self.min_supported_version);
             writer.i16(self.max_supported_version);
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for ControllerRegistrationRequest {
-        const NAME: &'static str = "ControllerRegistrationRequest";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 0;
-    }
+    impl_message!(ControllerRegistrationRequest, 0..=0);
 }
 
 pub mod response {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `ControllerRegistrationResponse`, versions 0.
     #[derive(Clone, Debug, PartialEq)]
@@ -179,16 +167,12 @@ pub mod response {
                 true,
                 self.error_message.as_ref(),
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for ControllerRegistrationResponse {
-        const NAME: &'static str = "ControllerRegistrationResponse";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 0;
-    }
+    impl_message!(ControllerRegistrationResponse, 0..=0);
 }
 
 impl crate::Request for ControllerRegistrationRequest {

@@ -4,11 +4,7 @@ pub use request::{AclCreation, CreateAclsRequest};
 pub use response::{AclCreationResult, CreateAclsResponse};
 
 pub mod request {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `CreateAclsRequest`, versions 1-3.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -23,9 +19,7 @@ pub mod request {
             let mut value = Self::default();
             value.creations =
                 reader.structs("CreateAclsRequest.Creations", flexible, 8, version)?;
-            if flexible {
-                reader.skip_tags("CreateAclsRequest")?;
-            }
+            reader.skip_tags_if(flexible, "CreateAclsRequest")?;
             Ok(value)
         }
 
@@ -37,9 +31,7 @@ pub mod request {
                 &self.creations,
                 version,
             )?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -88,9 +80,7 @@ pub mod request {
             value.host = reader.text("AclCreation.Host", flexible)?;
             value.operation = reader.i8("AclCreation.Operation")?;
             value.permission_type = reader.i8("AclCreation.PermissionType")?;
-            if flexible {
-                reader.skip_tags("AclCreation")?;
-            }
+            reader.skip_tags_if(flexible, "AclCreation")?;
             Ok(value)
         }
 
@@ -103,26 +93,16 @@ pub mod request {
             writer.text("AclCreation.Host", flexible, &self.host)?;
             writer.i8(self.operation);
             writer.i8(self.permission_type);
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
 
-    impl Message for CreateAclsRequest {
-        const NAME: &'static str = "CreateAclsRequest";
-        const LOWEST_VERSION: i16 = 1;
-        const HIGHEST_VERSION: i16 = 3;
-    }
+    impl_message!(CreateAclsRequest, 1..=3);
 }
 
 pub mod response {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `CreateAclsResponse`, versions 1-3.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -139,9 +119,7 @@ pub mod response {
             let mut value = Self::default();
             value.throttle_time_ms = reader.i32("CreateAclsResponse.ThrottleTimeMs")?;
             value.results = reader.structs("CreateAclsResponse.Results", flexible, 4, version)?;
-            if flexible {
-                reader.skip_tags("CreateAclsResponse")?;
-            }
+            reader.skip_tags_if(flexible, "CreateAclsResponse")?;
             Ok(value)
         }
 
@@ -154,9 +132,7 @@ pub mod response {
                 &self.results,
                 version,
             )?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -186,9 +162,7 @@ pub mod response {
             value.error_code = reader.i16("AclCreationResult.ErrorCode")?;
             value.error_message =
                 reader.nullable_text("AclCreationResult.ErrorMessage", flexible)?;
-            if flexible {
-                reader.skip_tags("AclCreationResult")?;
-            }
+            reader.skip_tags_if(flexible, "AclCreationResult")?;
             Ok(value)
         }
 
@@ -200,18 +174,12 @@ pub mod response {
                 flexible,
                 self.error_message.as_ref(),
             )?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
 
-    impl Message for CreateAclsResponse {
-        const NAME: &'static str = "CreateAclsResponse";
-        const LOWEST_VERSION: i16 = 1;
-        const HIGHEST_VERSION: i16 = 3;
-    }
+    impl_message!(CreateAclsResponse, 1..=3);
 }
 
 impl crate::Request for CreateAclsRequest {

@@ -4,11 +4,7 @@ pub use request::{CreatableRenewers, CreateDelegationTokenRequest};
 pub use response::CreateDelegationTokenResponse;
 
 pub mod request {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `CreateDelegationTokenRequest`, versions 1-3.
     #[derive(Clone, Debug, PartialEq)]
@@ -41,8 +37,6 @@ pub mod request {
             if version >= 3 {
                 value.owner_principal_type = reader
                     .nullable_text("CreateDelegationTokenRequest.OwnerPrincipalType", flexible)?;
-            }
-            if version >= 3 {
                 value.owner_principal_name = reader
                     .nullable_text("CreateDelegationTokenRequest.OwnerPrincipalName", flexible)?;
             }
@@ -53,9 +47,7 @@ pub mod request {
                 version,
             )?;
             value.max_lifetime_ms = reader.i64("CreateDelegationTokenRequest.MaxLifetimeMs")?;
-            if flexible {
-                reader.skip_tags("CreateDelegationTokenRequest")?;
-            }
+            reader.skip_tags_if(flexible, "CreateDelegationTokenRequest")?;
             Ok(value)
         }
 
@@ -67,23 +59,15 @@ pub mod request {
                     flexible,
                     self.owner_principal_type.as_ref(),
                 )?;
-            } else if self.owner_principal_type.as_deref() != Some("") {
-                return Err(EncodeError::NotInVersion {
-                    field: "CreateDelegationTokenRequest.OwnerPrincipalType",
-                    version,
-                });
-            }
-            if version >= 3 {
                 writer.nullable_text(
                     "CreateDelegationTokenRequest.OwnerPrincipalName",
                     flexible,
                     self.owner_principal_name.as_ref(),
                 )?;
+            } else if self.owner_principal_type.as_deref() != Some("") {
+                return not_in_version("CreateDelegationTokenRequest.OwnerPrincipalType", version);
             } else if self.owner_principal_name.as_deref() != Some("") {
-                return Err(EncodeError::NotInVersion {
-                    field: "CreateDelegationTokenRequest.OwnerPrincipalName",
-                    version,
-                });
+                return not_in_version("CreateDelegationTokenRequest.OwnerPrincipalName", version);
             }
             writer.structs(
                 "CreateDelegationTokenRequest.Renewers",
@@ -92,9 +76,7 @@ pub mod request {
                 version,
             )?;
             writer.i64(self.max_lifetime_ms);
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -114,9 +96,7 @@ pub mod request {
             let mut value = Self::default();
             value.principal_type = reader.text("CreatableRenewers.PrincipalType", flexible)?;
             value.principal_name = reader.text("CreatableRenewers.PrincipalName", flexible)?;
-            if flexible {
-                reader.skip_tags("CreatableRenewers")?;
-            }
+            reader.skip_tags_if(flexible, "CreatableRenewers")?;
             Ok(value)
         }
 
@@ -132,26 +112,16 @@ pub mod request {
                 flexible,
                 &self.principal_name,
             )?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
 
-    impl Message for CreateDelegationTokenRequest {
-        const NAME: &'static str = "CreateDelegationTokenRequest";
-        const LOWEST_VERSION: i16 = 1;
-        const HIGHEST_VERSION: i16 = 3;
-    }
+    impl_message!(CreateDelegationTokenRequest, 1..=3);
 }
 
 pub mod response {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `CreateDelegationTokenResponse`, versions 1-3.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -194,8 +164,6 @@ pub mod response {
                     "CreateDelegationTokenResponse.TokenRequesterPrincipalType",
                     flexible,
                 )?;
-            }
-            if version >= 3 {
                 value.token_requester_principal_name = reader.text(
                     "CreateDelegationTokenResponse.TokenRequesterPrincipalName",
                     flexible,
@@ -209,9 +177,7 @@ pub mod response {
             value.token_id = reader.text("CreateDelegationTokenResponse.TokenId", flexible)?;
             value.hmac = reader.bytes("CreateDelegationTokenResponse.Hmac", flexible)?;
             value.throttle_time_ms = reader.i32("CreateDelegationTokenResponse.ThrottleTimeMs")?;
-            if flexible {
-                reader.skip_tags("CreateDelegationTokenResponse")?;
-            }
+            reader.skip_tags_if(flexible, "CreateDelegationTokenResponse")?;
             Ok(value)
         }
 
@@ -234,23 +200,21 @@ pub mod response {
                     flexible,
                     &self.token_requester_principal_type,
                 )?;
-            } else if !self.token_requester_principal_type.is_empty() {
-                return Err(EncodeError::NotInVersion {
-                    field: "CreateDelegationTokenResponse.TokenRequesterPrincipalType",
-                    version,
-                });
-            }
-            if version >= 3 {
                 writer.text(
                     "CreateDelegationTokenResponse.TokenRequesterPrincipalName",
                     flexible,
                     &self.token_requester_principal_name,
                 )?;
-            } else if !self.token_requester_principal_name.is_empty() {
-                return Err(EncodeError::NotInVersion {
-                    field: "CreateDelegationTokenResponse.TokenRequesterPrincipalName",
+            } else if !self.token_requester_principal_type.is_empty() {
+                return not_in_version(
+                    "CreateDelegationTokenResponse.TokenRequesterPrincipalType",
                     version,
-                });
+                );
+            } else if !self.token_requester_principal_name.is_empty() {
+                return not_in_version(
+                    "CreateDelegationTokenResponse.TokenRequesterPrincipalName",
+                    version,
+                );
             }
             writer.i64(self.issue_timestamp_ms);
             writer.i64(self.expiry_timestamp_ms);
@@ -262,18 +226,12 @@ pub mod response {
             )?;
             writer.bytes("CreateDelegationTokenResponse.Hmac", flexible, &self.hmac)?;
             writer.i32(self.throttle_time_ms);
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
 
-    impl Message for CreateDelegationTokenResponse {
-        const NAME: &'static str = "CreateDelegationTokenResponse";
-        const LOWEST_VERSION: i16 = 1;
-        const HIGHEST_VERSION: i16 = 3;
-    }
+    impl_message!(CreateDelegationTokenResponse, 1..=3);
 }
 
 impl crate::Request for CreateDelegationTokenRequest {

@@ -4,11 +4,7 @@ pub use request::{CreatePartitionsAssignment, CreatePartitionsRequest, CreatePar
 pub use response::{CreatePartitionsResponse, CreatePartitionsTopicResult};
 
 pub mod request {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `CreatePartitionsRequest`, versions 0-3.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -29,9 +25,7 @@ pub mod request {
                 reader.structs("CreatePartitionsRequest.Topics", flexible, 7, version)?;
             value.timeout_ms = reader.i32("CreatePartitionsRequest.TimeoutMs")?;
             value.validate_only = reader.bool("CreatePartitionsRequest.ValidateOnly")?;
-            if flexible {
-                reader.skip_tags("CreatePartitionsRequest")?;
-            }
+            reader.skip_tags_if(flexible, "CreatePartitionsRequest")?;
             Ok(value)
         }
 
@@ -45,9 +39,7 @@ pub mod request {
             )?;
             writer.i32(self.timeout_ms);
             writer.bool(self.validate_only);
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -85,9 +77,7 @@ pub mod request {
                 2,
                 version,
             )?;
-            if flexible {
-                reader.skip_tags("CreatePartitionsTopic")?;
-            }
+            reader.skip_tags_if(flexible, "CreatePartitionsTopic")?;
             Ok(value)
         }
 
@@ -101,9 +91,7 @@ pub mod request {
                 self.assignments.as_ref(),
                 version,
             )?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -120,9 +108,7 @@ pub mod request {
             let flexible = version >= 2;
             let mut value = Self::default();
             value.broker_ids = reader.values("CreatePartitionsAssignment.BrokerIds", flexible)?;
-            if flexible {
-                reader.skip_tags("CreatePartitionsAssignment")?;
-            }
+            reader.skip_tags_if(flexible, "CreatePartitionsAssignment")?;
             Ok(value)
         }
 
@@ -133,26 +119,16 @@ pub mod request {
                 flexible,
                 &self.broker_ids,
             )?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
 
-    impl Message for CreatePartitionsRequest {
-        const NAME: &'static str = "CreatePartitionsRequest";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 3;
-    }
+    impl_message!(CreatePartitionsRequest, 0..=3);
 }
 
 pub mod response {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `CreatePartitionsResponse`, versions 0-3.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -170,9 +146,7 @@ pub mod response {
             value.throttle_time_ms = reader.i32("CreatePartitionsResponse.ThrottleTimeMs")?;
             value.results =
                 reader.structs("CreatePartitionsResponse.Results", flexible, 5, version)?;
-            if flexible {
-                reader.skip_tags("CreatePartitionsResponse")?;
-            }
+            reader.skip_tags_if(flexible, "CreatePartitionsResponse")?;
             Ok(value)
         }
 
@@ -185,9 +159,7 @@ pub mod response {
                 &self.results,
                 version,
             )?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -211,9 +183,7 @@ pub mod response {
             value.error_code = reader.i16("CreatePartitionsTopicResult.ErrorCode")?;
             value.error_message =
                 reader.nullable_text("CreatePartitionsTopicResult.ErrorMessage", flexible)?;
-            if flexible {
-                reader.skip_tags("CreatePartitionsTopicResult")?;
-            }
+            reader.skip_tags_if(flexible, "CreatePartitionsTopicResult")?;
             Ok(value)
         }
 
@@ -226,18 +196,12 @@ pub mod response {
                 flexible,
                 self.error_message.as_ref(),
             )?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
 
-    impl Message for CreatePartitionsResponse {
-        const NAME: &'static str = "CreatePartitionsResponse";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 3;
-    }
+    impl_message!(CreatePartitionsResponse, 0..=3);
 }
 
 impl crate::Request for CreatePartitionsRequest {

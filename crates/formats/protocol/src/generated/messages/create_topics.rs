@@ -6,11 +6,7 @@ pub use request::{
 pub use response::{CreatableTopicConfigs, CreatableTopicResult, CreateTopicsResponse};
 
 pub mod request {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `CreateTopicsRequest`, versions 2-7.
     #[derive(Clone, Debug, PartialEq)]
@@ -40,9 +36,7 @@ pub mod request {
             value.topics = reader.structs("CreateTopicsRequest.Topics", flexible, 10, version)?;
             value.timeout_ms = reader.i32("CreateTopicsRequest.timeoutMs")?;
             value.validate_only = reader.bool("CreateTopicsRequest.validateOnly")?;
-            if flexible {
-                reader.skip_tags("CreateTopicsRequest")?;
-            }
+            reader.skip_tags_if(flexible, "CreateTopicsRequest")?;
             Ok(value)
         }
 
@@ -56,9 +50,7 @@ pub mod request {
             )?;
             writer.i32(self.timeout_ms);
             writer.bool(self.validate_only);
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -88,9 +80,7 @@ pub mod request {
             value.assignments =
                 reader.structs("CreatableTopic.Assignments", flexible, 6, version)?;
             value.configs = reader.structs("CreatableTopic.Configs", flexible, 3, version)?;
-            if flexible {
-                reader.skip_tags("CreatableTopic")?;
-            }
+            reader.skip_tags_if(flexible, "CreatableTopic")?;
             Ok(value)
         }
 
@@ -106,9 +96,7 @@ pub mod request {
                 version,
             )?;
             writer.structs("CreatableTopic.Configs", flexible, &self.configs, version)?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -128,9 +116,7 @@ pub mod request {
             let mut value = Self::default();
             value.partition_index = reader.i32("CreatableReplicaAssignment.PartitionIndex")?;
             value.broker_ids = reader.values("CreatableReplicaAssignment.BrokerIds", flexible)?;
-            if flexible {
-                reader.skip_tags("CreatableReplicaAssignment")?;
-            }
+            reader.skip_tags_if(flexible, "CreatableReplicaAssignment")?;
             Ok(value)
         }
 
@@ -142,9 +128,7 @@ pub mod request {
                 flexible,
                 &self.broker_ids,
             )?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -173,9 +157,7 @@ pub mod request {
             let mut value = Self::default();
             value.name = reader.text("CreatableTopicConfig.Name", flexible)?;
             value.value = reader.nullable_text("CreatableTopicConfig.Value", flexible)?;
-            if flexible {
-                reader.skip_tags("CreatableTopicConfig")?;
-            }
+            reader.skip_tags_if(flexible, "CreatableTopicConfig")?;
             Ok(value)
         }
 
@@ -183,26 +165,16 @@ pub mod request {
             let flexible = version >= 5;
             writer.text("CreatableTopicConfig.Name", flexible, &self.name)?;
             writer.nullable_text("CreatableTopicConfig.Value", flexible, self.value.as_ref())?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
 
-    impl Message for CreateTopicsRequest {
-        const NAME: &'static str = "CreateTopicsRequest";
-        const LOWEST_VERSION: i16 = 2;
-        const HIGHEST_VERSION: i16 = 7;
-    }
+    impl_message!(CreateTopicsRequest, 2..=7);
 }
 
 pub mod response {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `CreateTopicsResponse`, versions 2-7.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -219,9 +191,7 @@ pub mod response {
             let mut value = Self::default();
             value.throttle_time_ms = reader.i32("CreateTopicsResponse.ThrottleTimeMs")?;
             value.topics = reader.structs("CreateTopicsResponse.Topics", flexible, 6, version)?;
-            if flexible {
-                reader.skip_tags("CreateTopicsResponse")?;
-            }
+            reader.skip_tags_if(flexible, "CreateTopicsResponse")?;
             Ok(value)
         }
 
@@ -234,9 +204,7 @@ pub mod response {
                 &self.topics,
                 version,
             )?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -290,11 +258,7 @@ pub mod response {
                 reader.nullable_text("CreatableTopicResult.ErrorMessage", flexible)?;
             if version >= 5 {
                 value.num_partitions = reader.i32("CreatableTopicResult.NumPartitions")?;
-            }
-            if version >= 5 {
                 value.replication_factor = reader.i16("CreatableTopicResult.ReplicationFactor")?;
-            }
-            if version >= 5 {
                 value.configs = reader.nullable_structs(
                     "CreatableTopicResult.Configs",
                     flexible,
@@ -331,11 +295,7 @@ pub mod response {
             )?;
             if version >= 5 {
                 writer.i32(self.num_partitions);
-            }
-            if version >= 5 {
                 writer.i16(self.replication_factor);
-            }
-            if version >= 5 {
                 writer.nullable_structs(
                     "CreatableTopicResult.Configs",
                     flexible,
@@ -400,16 +360,12 @@ pub mod response {
             writer.bool(self.read_only);
             writer.i8(self.config_source);
             writer.bool(self.is_sensitive);
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for CreateTopicsResponse {
-        const NAME: &'static str = "CreateTopicsResponse";
-        const LOWEST_VERSION: i16 = 2;
-        const HIGHEST_VERSION: i16 = 7;
-    }
+    impl_message!(CreateTopicsResponse, 2..=7);
 }
 
 impl crate::Request for CreateTopicsRequest {

@@ -4,11 +4,7 @@ pub use request::{DeleteAclsFilter, DeleteAclsRequest};
 pub use response::{DeleteAclsFilterResult, DeleteAclsMatchingAcl, DeleteAclsResponse};
 
 pub mod request {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `DeleteAclsRequest`, versions 1-3.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -22,9 +18,7 @@ pub mod request {
             let flexible = version >= 2;
             let mut value = Self::default();
             value.filters = reader.structs("DeleteAclsRequest.Filters", flexible, 8, version)?;
-            if flexible {
-                reader.skip_tags("DeleteAclsRequest")?;
-            }
+            reader.skip_tags_if(flexible, "DeleteAclsRequest")?;
             Ok(value)
         }
 
@@ -36,9 +30,7 @@ pub mod request {
                 &self.filters,
                 version,
             )?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -89,9 +81,7 @@ pub mod request {
             value.host_filter = reader.nullable_text("DeleteAclsFilter.HostFilter", flexible)?;
             value.operation = reader.i8("DeleteAclsFilter.Operation")?;
             value.permission_type = reader.i8("DeleteAclsFilter.PermissionType")?;
-            if flexible {
-                reader.skip_tags("DeleteAclsFilter")?;
-            }
+            reader.skip_tags_if(flexible, "DeleteAclsFilter")?;
             Ok(value)
         }
 
@@ -116,26 +106,16 @@ pub mod request {
             )?;
             writer.i8(self.operation);
             writer.i8(self.permission_type);
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
 
-    impl Message for DeleteAclsRequest {
-        const NAME: &'static str = "DeleteAclsRequest";
-        const LOWEST_VERSION: i16 = 1;
-        const HIGHEST_VERSION: i16 = 3;
-    }
+    impl_message!(DeleteAclsRequest, 1..=3);
 }
 
 pub mod response {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `DeleteAclsResponse`, versions 1-3.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -153,9 +133,7 @@ pub mod response {
             value.throttle_time_ms = reader.i32("DeleteAclsResponse.ThrottleTimeMs")?;
             value.filter_results =
                 reader.structs("DeleteAclsResponse.FilterResults", flexible, 5, version)?;
-            if flexible {
-                reader.skip_tags("DeleteAclsResponse")?;
-            }
+            reader.skip_tags_if(flexible, "DeleteAclsResponse")?;
             Ok(value)
         }
 
@@ -168,9 +146,7 @@ pub mod response {
                 &self.filter_results,
                 version,
             )?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -205,9 +181,7 @@ pub mod response {
                 reader.nullable_text("DeleteAclsFilterResult.ErrorMessage", flexible)?;
             value.matching_acls =
                 reader.structs("DeleteAclsFilterResult.MatchingAcls", flexible, 11, version)?;
-            if flexible {
-                reader.skip_tags("DeleteAclsFilterResult")?;
-            }
+            reader.skip_tags_if(flexible, "DeleteAclsFilterResult")?;
             Ok(value)
         }
 
@@ -225,9 +199,7 @@ pub mod response {
                 &self.matching_acls,
                 version,
             )?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -285,9 +257,7 @@ pub mod response {
             value.host = reader.text("DeleteAclsMatchingAcl.Host", flexible)?;
             value.operation = reader.i8("DeleteAclsMatchingAcl.Operation")?;
             value.permission_type = reader.i8("DeleteAclsMatchingAcl.PermissionType")?;
-            if flexible {
-                reader.skip_tags("DeleteAclsMatchingAcl")?;
-            }
+            reader.skip_tags_if(flexible, "DeleteAclsMatchingAcl")?;
             Ok(value)
         }
 
@@ -310,18 +280,12 @@ pub mod response {
             writer.text("DeleteAclsMatchingAcl.Host", flexible, &self.host)?;
             writer.i8(self.operation);
             writer.i8(self.permission_type);
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
 
-    impl Message for DeleteAclsResponse {
-        const NAME: &'static str = "DeleteAclsResponse";
-        const LOWEST_VERSION: i16 = 1;
-        const HIGHEST_VERSION: i16 = 3;
-    }
+    impl_message!(DeleteAclsResponse, 1..=3);
 }
 
 impl crate::Request for DeleteAclsRequest {

@@ -4,11 +4,7 @@ pub use request::DeleteGroupsRequest;
 pub use response::{DeletableGroupResult, DeleteGroupsResponse};
 
 pub mod request {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `DeleteGroupsRequest`, versions 0-3.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -22,9 +18,7 @@ pub mod request {
             let flexible = version >= 2;
             let mut value = Self::default();
             value.groups_names = reader.values("DeleteGroupsRequest.GroupsNames", flexible)?;
-            if flexible {
-                reader.skip_tags("DeleteGroupsRequest")?;
-            }
+            reader.skip_tags_if(flexible, "DeleteGroupsRequest")?;
             Ok(value)
         }
 
@@ -35,26 +29,16 @@ pub mod request {
                 flexible,
                 &self.groups_names,
             )?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
 
-    impl Message for DeleteGroupsRequest {
-        const NAME: &'static str = "DeleteGroupsRequest";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 3;
-    }
+    impl_message!(DeleteGroupsRequest, 0..=3);
 }
 
 pub mod response {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `DeleteGroupsResponse`, versions 0-3.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -71,9 +55,7 @@ pub mod response {
             let mut value = Self::default();
             value.throttle_time_ms = reader.i32("DeleteGroupsResponse.ThrottleTimeMs")?;
             value.results = reader.structs("DeleteGroupsResponse.Results", flexible, 4, version)?;
-            if flexible {
-                reader.skip_tags("DeleteGroupsResponse")?;
-            }
+            reader.skip_tags_if(flexible, "DeleteGroupsResponse")?;
             Ok(value)
         }
 
@@ -86,9 +68,7 @@ pub mod response {
                 &self.results,
                 version,
             )?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -114,9 +94,7 @@ pub mod response {
                 value.error_message =
                     reader.nullable_text("DeletableGroupResult.ErrorMessage", flexible)?;
             }
-            if flexible {
-                reader.skip_tags("DeletableGroupResult")?;
-            }
+            reader.skip_tags_if(flexible, "DeletableGroupResult")?;
             Ok(value)
         }
 
@@ -131,18 +109,12 @@ pub mod response {
                     self.error_message.as_ref(),
                 )?;
             }
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
 
-    impl Message for DeleteGroupsResponse {
-        const NAME: &'static str = "DeleteGroupsResponse";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 3;
-    }
+    impl_message!(DeleteGroupsResponse, 0..=3);
 }
 
 impl crate::Request for DeleteGroupsRequest {

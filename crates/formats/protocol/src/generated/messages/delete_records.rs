@@ -4,11 +4,7 @@ pub use request::{DeleteRecordsPartition, DeleteRecordsRequest, DeleteRecordsTop
 pub use response::{DeleteRecordsPartitionResult, DeleteRecordsResponse, DeleteRecordsTopicResult};
 
 pub mod request {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `DeleteRecordsRequest`, versions 0-2.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -25,9 +21,7 @@ pub mod request {
             let mut value = Self::default();
             value.topics = reader.structs("DeleteRecordsRequest.Topics", flexible, 3, version)?;
             value.timeout_ms = reader.i32("DeleteRecordsRequest.TimeoutMs")?;
-            if flexible {
-                reader.skip_tags("DeleteRecordsRequest")?;
-            }
+            reader.skip_tags_if(flexible, "DeleteRecordsRequest")?;
             Ok(value)
         }
 
@@ -40,9 +34,7 @@ pub mod request {
                 version,
             )?;
             writer.i32(self.timeout_ms);
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -63,9 +55,7 @@ pub mod request {
             value.name = reader.text("DeleteRecordsTopic.Name", flexible)?;
             value.partitions =
                 reader.structs("DeleteRecordsTopic.Partitions", flexible, 12, version)?;
-            if flexible {
-                reader.skip_tags("DeleteRecordsTopic")?;
-            }
+            reader.skip_tags_if(flexible, "DeleteRecordsTopic")?;
             Ok(value)
         }
 
@@ -78,9 +68,7 @@ pub mod request {
                 &self.partitions,
                 version,
             )?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -100,9 +88,7 @@ pub mod request {
             let mut value = Self::default();
             value.partition_index = reader.i32("DeleteRecordsPartition.PartitionIndex")?;
             value.offset = reader.i64("DeleteRecordsPartition.Offset")?;
-            if flexible {
-                reader.skip_tags("DeleteRecordsPartition")?;
-            }
+            reader.skip_tags_if(flexible, "DeleteRecordsPartition")?;
             Ok(value)
         }
 
@@ -110,26 +96,16 @@ pub mod request {
             let flexible = version >= 2;
             writer.i32(self.partition_index);
             writer.i64(self.offset);
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
 
-    impl Message for DeleteRecordsRequest {
-        const NAME: &'static str = "DeleteRecordsRequest";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 2;
-    }
+    impl_message!(DeleteRecordsRequest, 0..=2);
 }
 
 pub mod response {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `DeleteRecordsResponse`, versions 0-2.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -146,9 +122,7 @@ pub mod response {
             let mut value = Self::default();
             value.throttle_time_ms = reader.i32("DeleteRecordsResponse.ThrottleTimeMs")?;
             value.topics = reader.structs("DeleteRecordsResponse.Topics", flexible, 3, version)?;
-            if flexible {
-                reader.skip_tags("DeleteRecordsResponse")?;
-            }
+            reader.skip_tags_if(flexible, "DeleteRecordsResponse")?;
             Ok(value)
         }
 
@@ -161,9 +135,7 @@ pub mod response {
                 &self.topics,
                 version,
             )?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -184,9 +156,7 @@ pub mod response {
             value.name = reader.text("DeleteRecordsTopicResult.Name", flexible)?;
             value.partitions =
                 reader.structs("DeleteRecordsTopicResult.Partitions", flexible, 14, version)?;
-            if flexible {
-                reader.skip_tags("DeleteRecordsTopicResult")?;
-            }
+            reader.skip_tags_if(flexible, "DeleteRecordsTopicResult")?;
             Ok(value)
         }
 
@@ -199,9 +169,7 @@ pub mod response {
                 &self.partitions,
                 version,
             )?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -224,9 +192,7 @@ pub mod response {
             value.partition_index = reader.i32("DeleteRecordsPartitionResult.PartitionIndex")?;
             value.low_watermark = reader.i64("DeleteRecordsPartitionResult.LowWatermark")?;
             value.error_code = reader.i16("DeleteRecordsPartitionResult.ErrorCode")?;
-            if flexible {
-                reader.skip_tags("DeleteRecordsPartitionResult")?;
-            }
+            reader.skip_tags_if(flexible, "DeleteRecordsPartitionResult")?;
             Ok(value)
         }
 
@@ -235,18 +201,12 @@ pub mod response {
             writer.i32(self.partition_index);
             writer.i64(self.low_watermark);
             writer.i16(self.error_code);
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
 
-    impl Message for DeleteRecordsResponse {
-        const NAME: &'static str = "DeleteRecordsResponse";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 2;
-    }
+    impl_message!(DeleteRecordsResponse, 0..=2);
 }
 
 impl crate::Request for DeleteRecordsRequest {

@@ -4,11 +4,7 @@ pub use request::{DeleteShareGroupOffsetsRequest, DeleteShareGroupOffsetsRequest
 pub use response::{DeleteShareGroupOffsetsResponse, DeleteShareGroupOffsetsResponseTopic};
 
 pub mod request {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `DeleteShareGroupOffsetsRequest`, versions 0.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -41,7 +37,7 @@ pub mod request {
                 &self.topics,
                 version,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -68,24 +64,16 @@ pub mod request {
                 true,
                 &self.topic_name,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for DeleteShareGroupOffsetsRequest {
-        const NAME: &'static str = "DeleteShareGroupOffsetsRequest";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 0;
-    }
+    impl_message!(DeleteShareGroupOffsetsRequest, 0..=0);
 }
 
 pub mod response {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `DeleteShareGroupOffsetsResponse`, versions 0.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -132,7 +120,7 @@ pub mod response {
                 &self.responses,
                 version,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -176,16 +164,12 @@ pub mod response {
                 true,
                 self.error_message.as_ref(),
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for DeleteShareGroupOffsetsResponse {
-        const NAME: &'static str = "DeleteShareGroupOffsetsResponse";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 0;
-    }
+    impl_message!(DeleteShareGroupOffsetsResponse, 0..=0);
 }
 
 impl crate::Request for DeleteShareGroupOffsetsRequest {

@@ -4,11 +4,7 @@ pub use request::{DeleteShareGroupStateRequest, DeleteStateData, PartitionData};
 pub use response::{DeleteShareGroupStateResponse, DeleteStateResult, PartitionResult};
 
 pub mod request {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `DeleteShareGroupStateRequest`, versions 0.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -37,7 +33,7 @@ pub mod request {
                 &self.topics,
                 version,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -68,7 +64,7 @@ pub mod request {
                 &self.partitions,
                 version,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -90,24 +86,16 @@ pub mod request {
 
         fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
             writer.i32(self.partition);
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for DeleteShareGroupStateRequest {
-        const NAME: &'static str = "DeleteShareGroupStateRequest";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 0;
-    }
+    impl_message!(DeleteShareGroupStateRequest, 0..=0);
 }
 
 pub mod response {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `DeleteShareGroupStateResponse`, versions 0.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -132,7 +120,7 @@ pub mod response {
                 &self.results,
                 version,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -163,7 +151,7 @@ pub mod response {
                 &self.partitions,
                 version,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -197,16 +185,12 @@ pub mod response {
                 true,
                 self.error_message.as_ref(),
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for DeleteShareGroupStateResponse {
-        const NAME: &'static str = "DeleteShareGroupStateResponse";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 0;
-    }
+    impl_message!(DeleteShareGroupStateResponse, 0..=0);
 }
 
 impl crate::Request for DeleteShareGroupStateRequest {

@@ -4,11 +4,7 @@ pub use request::{DeleteTopicState, DeleteTopicsRequest};
 pub use response::{DeletableTopicResult, DeleteTopicsResponse};
 
 pub mod request {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `DeleteTopicsRequest`, versions 1-6.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -33,9 +29,7 @@ pub mod request {
                 value.topic_names = reader.values("DeleteTopicsRequest.TopicNames", flexible)?;
             }
             value.timeout_ms = reader.i32("DeleteTopicsRequest.TimeoutMs")?;
-            if flexible {
-                reader.skip_tags("DeleteTopicsRequest")?;
-            }
+            reader.skip_tags_if(flexible, "DeleteTopicsRequest")?;
             Ok(value)
         }
 
@@ -49,10 +43,7 @@ pub mod request {
                     version,
                 )?;
             } else if !self.topics.is_empty() {
-                return Err(EncodeError::NotInVersion {
-                    field: "DeleteTopicsRequest.Topics",
-                    version,
-                });
+                return not_in_version("DeleteTopicsRequest.Topics", version);
             }
             if version <= 5 {
                 writer.values(
@@ -62,9 +53,7 @@ pub mod request {
                 )?;
             }
             writer.i32(self.timeout_ms);
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -90,24 +79,16 @@ pub mod request {
         fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
             writer.nullable_text("DeleteTopicState.Name", true, self.name.as_ref())?;
             writer.uuid(self.topic_id);
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for DeleteTopicsRequest {
-        const NAME: &'static str = "DeleteTopicsRequest";
-        const LOWEST_VERSION: i16 = 1;
-        const HIGHEST_VERSION: i16 = 6;
-    }
+    impl_message!(DeleteTopicsRequest, 1..=6);
 }
 
 pub mod response {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `DeleteTopicsResponse`, versions 1-6.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -125,9 +106,7 @@ pub mod response {
             value.throttle_time_ms = reader.i32("DeleteTopicsResponse.ThrottleTimeMs")?;
             value.responses =
                 reader.structs("DeleteTopicsResponse.Responses", flexible, 4, version)?;
-            if flexible {
-                reader.skip_tags("DeleteTopicsResponse")?;
-            }
+            reader.skip_tags_if(flexible, "DeleteTopicsResponse")?;
             Ok(value)
         }
 
@@ -140,9 +119,7 @@ pub mod response {
                 &self.responses,
                 version,
             )?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -188,9 +165,7 @@ pub mod response {
                 value.error_message =
                     reader.nullable_text("DeletableTopicResult.ErrorMessage", flexible)?;
             }
-            if flexible {
-                reader.skip_tags("DeletableTopicResult")?;
-            }
+            reader.skip_tags_if(flexible, "DeletableTopicResult")?;
             Ok(value)
         }
 
@@ -216,18 +191,12 @@ pub mod response {
                     self.error_message.as_ref(),
                 )?;
             }
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
 
-    impl Message for DeleteTopicsResponse {
-        const NAME: &'static str = "DeleteTopicsResponse";
-        const LOWEST_VERSION: i16 = 1;
-        const HIGHEST_VERSION: i16 = 6;
-    }
+    impl_message!(DeleteTopicsResponse, 1..=6);
 }
 
 impl crate::Request for DeleteTopicsRequest {

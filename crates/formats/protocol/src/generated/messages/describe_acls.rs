@@ -4,11 +4,7 @@ pub use request::DescribeAclsRequest;
 pub use response::{AclDescription, DescribeAclsResource, DescribeAclsResponse};
 
 pub mod request {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `DescribeAclsRequest`, versions 1-3.
     #[derive(Clone, Debug, PartialEq)]
@@ -56,9 +52,7 @@ pub mod request {
             value.host_filter = reader.nullable_text("DescribeAclsRequest.HostFilter", flexible)?;
             value.operation = reader.i8("DescribeAclsRequest.Operation")?;
             value.permission_type = reader.i8("DescribeAclsRequest.PermissionType")?;
-            if flexible {
-                reader.skip_tags("DescribeAclsRequest")?;
-            }
+            reader.skip_tags_if(flexible, "DescribeAclsRequest")?;
             Ok(value)
         }
 
@@ -83,26 +77,16 @@ pub mod request {
             )?;
             writer.i8(self.operation);
             writer.i8(self.permission_type);
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
 
-    impl Message for DescribeAclsRequest {
-        const NAME: &'static str = "DescribeAclsRequest";
-        const LOWEST_VERSION: i16 = 1;
-        const HIGHEST_VERSION: i16 = 3;
-    }
+    impl_message!(DescribeAclsRequest, 1..=3);
 }
 
 pub mod response {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `DescribeAclsResponse`, versions 1-3.
     #[derive(Clone, Debug, PartialEq)]
@@ -138,9 +122,7 @@ pub mod response {
                 reader.nullable_text("DescribeAclsResponse.ErrorMessage", flexible)?;
             value.resources =
                 reader.structs("DescribeAclsResponse.Resources", flexible, 5, version)?;
-            if flexible {
-                reader.skip_tags("DescribeAclsResponse")?;
-            }
+            reader.skip_tags_if(flexible, "DescribeAclsResponse")?;
             Ok(value)
         }
 
@@ -159,9 +141,7 @@ pub mod response {
                 &self.resources,
                 version,
             )?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -198,9 +178,7 @@ pub mod response {
             value.resource_name = reader.text("DescribeAclsResource.ResourceName", flexible)?;
             value.pattern_type = reader.i8("DescribeAclsResource.PatternType")?;
             value.acls = reader.structs("DescribeAclsResource.Acls", flexible, 5, version)?;
-            if flexible {
-                reader.skip_tags("DescribeAclsResource")?;
-            }
+            reader.skip_tags_if(flexible, "DescribeAclsResource")?;
             Ok(value)
         }
 
@@ -214,9 +192,7 @@ pub mod response {
             )?;
             writer.i8(self.pattern_type);
             writer.structs("DescribeAclsResource.Acls", flexible, &self.acls, version)?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -242,9 +218,7 @@ pub mod response {
             value.host = reader.text("AclDescription.Host", flexible)?;
             value.operation = reader.i8("AclDescription.Operation")?;
             value.permission_type = reader.i8("AclDescription.PermissionType")?;
-            if flexible {
-                reader.skip_tags("AclDescription")?;
-            }
+            reader.skip_tags_if(flexible, "AclDescription")?;
             Ok(value)
         }
 
@@ -254,18 +228,12 @@ pub mod response {
             writer.text("AclDescription.Host", flexible, &self.host)?;
             writer.i8(self.operation);
             writer.i8(self.permission_type);
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
 
-    impl Message for DescribeAclsResponse {
-        const NAME: &'static str = "DescribeAclsResponse";
-        const LOWEST_VERSION: i16 = 1;
-        const HIGHEST_VERSION: i16 = 3;
-    }
+    impl_message!(DescribeAclsResponse, 1..=3);
 }
 
 impl crate::Request for DescribeAclsRequest {

@@ -4,11 +4,7 @@ pub use request::{ComponentData, DescribeClientQuotasRequest};
 pub use response::{DescribeClientQuotasResponse, EntityData, EntryData, ValueData};
 
 pub mod request {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `DescribeClientQuotasRequest`, versions 0-1.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -30,9 +26,7 @@ pub mod request {
                 version,
             )?;
             value.strict = reader.bool("DescribeClientQuotasRequest.Strict")?;
-            if flexible {
-                reader.skip_tags("DescribeClientQuotasRequest")?;
-            }
+            reader.skip_tags_if(flexible, "DescribeClientQuotasRequest")?;
             Ok(value)
         }
 
@@ -45,9 +39,7 @@ pub mod request {
                 version,
             )?;
             writer.bool(self.strict);
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -80,9 +72,7 @@ pub mod request {
             value.entity_type = reader.text("ComponentData.EntityType", flexible)?;
             value.match_type = reader.i8("ComponentData.MatchType")?;
             value.r#match = reader.nullable_text("ComponentData.Match", flexible)?;
-            if flexible {
-                reader.skip_tags("ComponentData")?;
-            }
+            reader.skip_tags_if(flexible, "ComponentData")?;
             Ok(value)
         }
 
@@ -91,26 +81,16 @@ pub mod request {
             writer.text("ComponentData.EntityType", flexible, &self.entity_type)?;
             writer.i8(self.match_type);
             writer.nullable_text("ComponentData.Match", flexible, self.r#match.as_ref())?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
 
-    impl Message for DescribeClientQuotasRequest {
-        const NAME: &'static str = "DescribeClientQuotasRequest";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 1;
-    }
+    impl_message!(DescribeClientQuotasRequest, 0..=1);
 }
 
 pub mod response {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `DescribeClientQuotasResponse`, versions 0-1.
     #[derive(Clone, Debug, PartialEq)]
@@ -150,9 +130,7 @@ pub mod response {
                 3,
                 version,
             )?;
-            if flexible {
-                reader.skip_tags("DescribeClientQuotasResponse")?;
-            }
+            reader.skip_tags_if(flexible, "DescribeClientQuotasResponse")?;
             Ok(value)
         }
 
@@ -171,9 +149,7 @@ pub mod response {
                 self.entries.as_ref(),
                 version,
             )?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -193,9 +169,7 @@ pub mod response {
             let mut value = Self::default();
             value.entity = reader.structs("EntryData.Entity", flexible, 3, version)?;
             value.values = reader.structs("EntryData.Values", flexible, 10, version)?;
-            if flexible {
-                reader.skip_tags("EntryData")?;
-            }
+            reader.skip_tags_if(flexible, "EntryData")?;
             Ok(value)
         }
 
@@ -203,9 +177,7 @@ pub mod response {
             let flexible = version >= 1;
             writer.structs("EntryData.Entity", flexible, &self.entity, version)?;
             writer.structs("EntryData.Values", flexible, &self.values, version)?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -234,9 +206,7 @@ pub mod response {
             let mut value = Self::default();
             value.entity_type = reader.text("EntityData.EntityType", flexible)?;
             value.entity_name = reader.nullable_text("EntityData.EntityName", flexible)?;
-            if flexible {
-                reader.skip_tags("EntityData")?;
-            }
+            reader.skip_tags_if(flexible, "EntityData")?;
             Ok(value)
         }
 
@@ -244,9 +214,7 @@ pub mod response {
             let flexible = version >= 1;
             writer.text("EntityData.EntityType", flexible, &self.entity_type)?;
             writer.nullable_text("EntityData.EntityName", flexible, self.entity_name.as_ref())?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -266,9 +234,7 @@ pub mod response {
             let mut value = Self::default();
             value.key = reader.text("ValueData.Key", flexible)?;
             value.value = reader.f64("ValueData.Value")?;
-            if flexible {
-                reader.skip_tags("ValueData")?;
-            }
+            reader.skip_tags_if(flexible, "ValueData")?;
             Ok(value)
         }
 
@@ -276,18 +242,12 @@ pub mod response {
             let flexible = version >= 1;
             writer.text("ValueData.Key", flexible, &self.key)?;
             writer.f64(self.value);
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
 
-    impl Message for DescribeClientQuotasResponse {
-        const NAME: &'static str = "DescribeClientQuotasResponse";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 1;
-    }
+    impl_message!(DescribeClientQuotasResponse, 0..=1);
 }
 
 impl crate::Request for DescribeClientQuotasRequest {

@@ -4,11 +4,7 @@ pub use request::DescribeClusterRequest;
 pub use response::{DescribeClusterBroker, DescribeClusterResponse};
 
 pub mod request {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `DescribeClusterRequest`, versions 0-2.
     #[derive(Clone, Debug, PartialEq)]
@@ -52,37 +48,23 @@ pub mod request {
             if version >= 1 {
                 writer.i8(self.endpoint_type);
             } else if self.endpoint_type != 1 {
-                return Err(EncodeError::NotInVersion {
-                    field: "DescribeClusterRequest.EndpointType",
-                    version,
-                });
+                return not_in_version("DescribeClusterRequest.EndpointType", version);
             }
             if version >= 2 {
                 writer.bool(self.include_fenced_brokers);
             } else if self.include_fenced_brokers {
-                return Err(EncodeError::NotInVersion {
-                    field: "DescribeClusterRequest.IncludeFencedBrokers",
-                    version,
-                });
+                return not_in_version("DescribeClusterRequest.IncludeFencedBrokers", version);
             }
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for DescribeClusterRequest {
-        const NAME: &'static str = "DescribeClusterRequest";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 2;
-    }
+    impl_message!(DescribeClusterRequest, 0..=2);
 }
 
 pub mod response {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `DescribeClusterResponse`, versions 0-2.
     #[derive(Clone, Debug, PartialEq)]
@@ -150,10 +132,7 @@ pub mod response {
             if version >= 1 {
                 writer.i8(self.endpoint_type);
             } else if self.endpoint_type != 1 {
-                return Err(EncodeError::NotInVersion {
-                    field: "DescribeClusterResponse.EndpointType",
-                    version,
-                });
+                return not_in_version("DescribeClusterResponse.EndpointType", version);
             }
             writer.text("DescribeClusterResponse.ClusterId", true, &self.cluster_id)?;
             writer.i32(self.controller_id);
@@ -164,7 +143,7 @@ pub mod response {
                 version,
             )?;
             writer.i32(self.cluster_authorized_operations);
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -206,21 +185,14 @@ pub mod response {
             if version >= 2 {
                 writer.bool(self.is_fenced);
             } else if self.is_fenced {
-                return Err(EncodeError::NotInVersion {
-                    field: "DescribeClusterBroker.IsFenced",
-                    version,
-                });
+                return not_in_version("DescribeClusterBroker.IsFenced", version);
             }
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for DescribeClusterResponse {
-        const NAME: &'static str = "DescribeClusterResponse";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 2;
-    }
+    impl_message!(DescribeClusterResponse, 0..=2);
 }
 
 impl crate::Request for DescribeClusterRequest {

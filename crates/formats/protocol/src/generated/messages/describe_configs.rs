@@ -7,11 +7,7 @@ pub use response::{
 };
 
 pub mod request {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `DescribeConfigsRequest`, versions 1-4.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -35,9 +31,7 @@ pub mod request {
                 value.include_documentation =
                     reader.bool("DescribeConfigsRequest.IncludeDocumentation")?;
             }
-            if flexible {
-                reader.skip_tags("DescribeConfigsRequest")?;
-            }
+            reader.skip_tags_if(flexible, "DescribeConfigsRequest")?;
             Ok(value)
         }
 
@@ -53,14 +47,9 @@ pub mod request {
             if version >= 3 {
                 writer.bool(self.include_documentation);
             } else if self.include_documentation {
-                return Err(EncodeError::NotInVersion {
-                    field: "DescribeConfigsRequest.IncludeDocumentation",
-                    version,
-                });
+                return not_in_version("DescribeConfigsRequest.IncludeDocumentation", version);
             }
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -94,9 +83,7 @@ pub mod request {
             value.resource_name = reader.text("DescribeConfigsResource.ResourceName", flexible)?;
             value.configuration_keys =
                 reader.nullable_values("DescribeConfigsResource.ConfigurationKeys", flexible)?;
-            if flexible {
-                reader.skip_tags("DescribeConfigsResource")?;
-            }
+            reader.skip_tags_if(flexible, "DescribeConfigsResource")?;
             Ok(value)
         }
 
@@ -113,26 +100,16 @@ pub mod request {
                 flexible,
                 self.configuration_keys.as_ref(),
             )?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
 
-    impl Message for DescribeConfigsRequest {
-        const NAME: &'static str = "DescribeConfigsRequest";
-        const LOWEST_VERSION: i16 = 1;
-        const HIGHEST_VERSION: i16 = 4;
-    }
+    impl_message!(DescribeConfigsRequest, 1..=4);
 }
 
 pub mod response {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `DescribeConfigsResponse`, versions 1-4.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -150,9 +127,7 @@ pub mod response {
             value.throttle_time_ms = reader.i32("DescribeConfigsResponse.ThrottleTimeMs")?;
             value.results =
                 reader.structs("DescribeConfigsResponse.Results", flexible, 7, version)?;
-            if flexible {
-                reader.skip_tags("DescribeConfigsResponse")?;
-            }
+            reader.skip_tags_if(flexible, "DescribeConfigsResponse")?;
             Ok(value)
         }
 
@@ -165,9 +140,7 @@ pub mod response {
                 &self.results,
                 version,
             )?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -210,9 +183,7 @@ pub mod response {
             value.resource_name = reader.text("DescribeConfigsResult.ResourceName", flexible)?;
             value.configs =
                 reader.structs("DescribeConfigsResult.Configs", flexible, 9, version)?;
-            if flexible {
-                reader.skip_tags("DescribeConfigsResult")?;
-            }
+            reader.skip_tags_if(flexible, "DescribeConfigsResult")?;
             Ok(value)
         }
 
@@ -236,9 +207,7 @@ pub mod response {
                 &self.configs,
                 version,
             )?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -296,14 +265,10 @@ pub mod response {
             )?;
             if version >= 3 {
                 value.config_type = reader.i8("DescribeConfigsResourceResult.ConfigType")?;
-            }
-            if version >= 3 {
                 value.documentation = reader
                     .nullable_text("DescribeConfigsResourceResult.Documentation", flexible)?;
             }
-            if flexible {
-                reader.skip_tags("DescribeConfigsResourceResult")?;
-            }
+            reader.skip_tags_if(flexible, "DescribeConfigsResourceResult")?;
             Ok(value)
         }
 
@@ -326,17 +291,13 @@ pub mod response {
             )?;
             if version >= 3 {
                 writer.i8(self.config_type);
-            }
-            if version >= 3 {
                 writer.nullable_text(
                     "DescribeConfigsResourceResult.Documentation",
                     flexible,
                     self.documentation.as_ref(),
                 )?;
             }
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -369,9 +330,7 @@ pub mod response {
             value.name = reader.text("DescribeConfigsSynonym.Name", flexible)?;
             value.value = reader.nullable_text("DescribeConfigsSynonym.Value", flexible)?;
             value.source = reader.i8("DescribeConfigsSynonym.Source")?;
-            if flexible {
-                reader.skip_tags("DescribeConfigsSynonym")?;
-            }
+            reader.skip_tags_if(flexible, "DescribeConfigsSynonym")?;
             Ok(value)
         }
 
@@ -384,18 +343,12 @@ pub mod response {
                 self.value.as_ref(),
             )?;
             writer.i8(self.source);
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
 
-    impl Message for DescribeConfigsResponse {
-        const NAME: &'static str = "DescribeConfigsResponse";
-        const LOWEST_VERSION: i16 = 1;
-        const HIGHEST_VERSION: i16 = 4;
-    }
+    impl_message!(DescribeConfigsResponse, 1..=4);
 }
 
 impl crate::Request for DescribeConfigsRequest {

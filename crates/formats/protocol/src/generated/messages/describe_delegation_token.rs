@@ -6,11 +6,7 @@ pub use response::{
 };
 
 pub mod request {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `DescribeDelegationTokenRequest`, versions 1-3.
     #[derive(Clone, Debug, PartialEq)]
@@ -37,9 +33,7 @@ pub mod request {
                 3,
                 version,
             )?;
-            if flexible {
-                reader.skip_tags("DescribeDelegationTokenRequest")?;
-            }
+            reader.skip_tags_if(flexible, "DescribeDelegationTokenRequest")?;
             Ok(value)
         }
 
@@ -51,9 +45,7 @@ pub mod request {
                 self.owners.as_ref(),
                 version,
             )?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -75,9 +67,7 @@ pub mod request {
                 reader.text("DescribeDelegationTokenOwner.PrincipalType", flexible)?;
             value.principal_name =
                 reader.text("DescribeDelegationTokenOwner.PrincipalName", flexible)?;
-            if flexible {
-                reader.skip_tags("DescribeDelegationTokenOwner")?;
-            }
+            reader.skip_tags_if(flexible, "DescribeDelegationTokenOwner")?;
             Ok(value)
         }
 
@@ -93,26 +83,16 @@ pub mod request {
                 flexible,
                 &self.principal_name,
             )?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
 
-    impl Message for DescribeDelegationTokenRequest {
-        const NAME: &'static str = "DescribeDelegationTokenRequest";
-        const LOWEST_VERSION: i16 = 1;
-        const HIGHEST_VERSION: i16 = 3;
-    }
+    impl_message!(DescribeDelegationTokenRequest, 1..=3);
 }
 
 pub mod response {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `DescribeDelegationTokenResponse`, versions 1-3.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -138,9 +118,7 @@ pub mod response {
             )?;
             value.throttle_time_ms =
                 reader.i32("DescribeDelegationTokenResponse.ThrottleTimeMs")?;
-            if flexible {
-                reader.skip_tags("DescribeDelegationTokenResponse")?;
-            }
+            reader.skip_tags_if(flexible, "DescribeDelegationTokenResponse")?;
             Ok(value)
         }
 
@@ -154,9 +132,7 @@ pub mod response {
                 version,
             )?;
             writer.i32(self.throttle_time_ms);
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -199,8 +175,6 @@ pub mod response {
                     "DescribedDelegationToken.TokenRequesterPrincipalType",
                     flexible,
                 )?;
-            }
-            if version >= 3 {
                 value.token_requester_principal_name = reader.text(
                     "DescribedDelegationToken.TokenRequesterPrincipalName",
                     flexible,
@@ -213,9 +187,7 @@ pub mod response {
             value.hmac = reader.bytes("DescribedDelegationToken.Hmac", flexible)?;
             value.renewers =
                 reader.structs("DescribedDelegationToken.Renewers", flexible, 3, version)?;
-            if flexible {
-                reader.skip_tags("DescribedDelegationToken")?;
-            }
+            reader.skip_tags_if(flexible, "DescribedDelegationToken")?;
             Ok(value)
         }
 
@@ -237,23 +209,21 @@ pub mod response {
                     flexible,
                     &self.token_requester_principal_type,
                 )?;
-            } else if !self.token_requester_principal_type.is_empty() {
-                return Err(EncodeError::NotInVersion {
-                    field: "DescribedDelegationToken.TokenRequesterPrincipalType",
-                    version,
-                });
-            }
-            if version >= 3 {
                 writer.text(
                     "DescribedDelegationToken.TokenRequesterPrincipalName",
                     flexible,
                     &self.token_requester_principal_name,
                 )?;
-            } else if !self.token_requester_principal_name.is_empty() {
-                return Err(EncodeError::NotInVersion {
-                    field: "DescribedDelegationToken.TokenRequesterPrincipalName",
+            } else if !self.token_requester_principal_type.is_empty() {
+                return not_in_version(
+                    "DescribedDelegationToken.TokenRequesterPrincipalType",
                     version,
-                });
+                );
+            } else if !self.token_requester_principal_name.is_empty() {
+                return not_in_version(
+                    "DescribedDelegationToken.TokenRequesterPrincipalName",
+                    version,
+                );
             }
             writer.i64(self.issue_timestamp);
             writer.i64(self.expiry_timestamp);
@@ -266,9 +236,7 @@ pub mod response {
                 &self.renewers,
                 version,
             )?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -290,9 +258,7 @@ pub mod response {
                 reader.text("DescribedDelegationTokenRenewer.PrincipalType", flexible)?;
             value.principal_name =
                 reader.text("DescribedDelegationTokenRenewer.PrincipalName", flexible)?;
-            if flexible {
-                reader.skip_tags("DescribedDelegationTokenRenewer")?;
-            }
+            reader.skip_tags_if(flexible, "DescribedDelegationTokenRenewer")?;
             Ok(value)
         }
 
@@ -308,18 +274,12 @@ pub mod response {
                 flexible,
                 &self.principal_name,
             )?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
 
-    impl Message for DescribeDelegationTokenResponse {
-        const NAME: &'static str = "DescribeDelegationTokenResponse";
-        const LOWEST_VERSION: i16 = 1;
-        const HIGHEST_VERSION: i16 = 3;
-    }
+    impl_message!(DescribeDelegationTokenResponse, 1..=3);
 }
 
 impl crate::Request for DescribeDelegationTokenRequest {

@@ -4,11 +4,7 @@ pub use request::DescribeGroupsRequest;
 pub use response::{DescribeGroupsResponse, DescribedGroup, DescribedGroupMember};
 
 pub mod request {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `DescribeGroupsRequest`, versions 0-6.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -28,9 +24,7 @@ pub mod request {
                 value.include_authorized_operations =
                     reader.bool("DescribeGroupsRequest.IncludeAuthorizedOperations")?;
             }
-            if flexible {
-                reader.skip_tags("DescribeGroupsRequest")?;
-            }
+            reader.skip_tags_if(flexible, "DescribeGroupsRequest")?;
             Ok(value)
         }
 
@@ -40,31 +34,21 @@ pub mod request {
             if version >= 3 {
                 writer.bool(self.include_authorized_operations);
             } else if self.include_authorized_operations {
-                return Err(EncodeError::NotInVersion {
-                    field: "DescribeGroupsRequest.IncludeAuthorizedOperations",
+                return not_in_version(
+                    "DescribeGroupsRequest.IncludeAuthorizedOperations",
                     version,
-                });
+                );
             }
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
 
-    impl Message for DescribeGroupsRequest {
-        const NAME: &'static str = "DescribeGroupsRequest";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 6;
-    }
+    impl_message!(DescribeGroupsRequest, 0..=6);
 }
 
 pub mod response {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `DescribeGroupsResponse`, versions 0-6.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -84,9 +68,7 @@ pub mod response {
             }
             value.groups =
                 reader.structs("DescribeGroupsResponse.Groups", flexible, 12, version)?;
-            if flexible {
-                reader.skip_tags("DescribeGroupsResponse")?;
-            }
+            reader.skip_tags_if(flexible, "DescribeGroupsResponse")?;
             Ok(value)
         }
 
@@ -101,9 +83,7 @@ pub mod response {
                 &self.groups,
                 version,
             )?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -161,9 +141,7 @@ pub mod response {
             if version >= 3 {
                 value.authorized_operations = reader.i32("DescribedGroup.AuthorizedOperations")?;
             }
-            if flexible {
-                reader.skip_tags("DescribedGroup")?;
-            }
+            reader.skip_tags_if(flexible, "DescribedGroup")?;
             Ok(value)
         }
 
@@ -177,10 +155,7 @@ pub mod response {
                     self.error_message.as_ref(),
                 )?;
             } else if self.error_message.is_some() {
-                return Err(EncodeError::NotInVersion {
-                    field: "DescribedGroup.ErrorMessage",
-                    version,
-                });
+                return not_in_version("DescribedGroup.ErrorMessage", version);
             }
             writer.text("DescribedGroup.GroupId", flexible, &self.group_id)?;
             writer.text("DescribedGroup.GroupState", flexible, &self.group_state)?;
@@ -190,14 +165,9 @@ pub mod response {
             if version >= 3 {
                 writer.i32(self.authorized_operations);
             } else if self.authorized_operations != i32::MIN {
-                return Err(EncodeError::NotInVersion {
-                    field: "DescribedGroup.AuthorizedOperations",
-                    version,
-                });
+                return not_in_version("DescribedGroup.AuthorizedOperations", version);
             }
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -234,9 +204,7 @@ pub mod response {
                 reader.bytes("DescribedGroupMember.MemberMetadata", flexible)?;
             value.member_assignment =
                 reader.bytes("DescribedGroupMember.MemberAssignment", flexible)?;
-            if flexible {
-                reader.skip_tags("DescribedGroupMember")?;
-            }
+            reader.skip_tags_if(flexible, "DescribedGroupMember")?;
             Ok(value)
         }
 
@@ -266,18 +234,12 @@ pub mod response {
                 flexible,
                 &self.member_assignment,
             )?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
 
-    impl Message for DescribeGroupsResponse {
-        const NAME: &'static str = "DescribeGroupsResponse";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 6;
-    }
+    impl_message!(DescribeGroupsResponse, 0..=6);
 }
 
 impl crate::Request for DescribeGroupsRequest {

@@ -6,11 +6,7 @@ pub use response::{
 };
 
 pub mod request {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `DescribeLogDirsRequest`, versions 1-5.
     #[derive(Clone, Debug, PartialEq)]
@@ -33,9 +29,7 @@ pub mod request {
             let mut value = Self::default();
             value.topics =
                 reader.nullable_structs("DescribeLogDirsRequest.Topics", flexible, 3, version)?;
-            if flexible {
-                reader.skip_tags("DescribeLogDirsRequest")?;
-            }
+            reader.skip_tags_if(flexible, "DescribeLogDirsRequest")?;
             Ok(value)
         }
 
@@ -47,9 +41,7 @@ pub mod request {
                 self.topics.as_ref(),
                 version,
             )?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -69,9 +61,7 @@ pub mod request {
             let mut value = Self::default();
             value.topic = reader.text("DescribableLogDirTopic.Topic", flexible)?;
             value.partitions = reader.values("DescribableLogDirTopic.Partitions", flexible)?;
-            if flexible {
-                reader.skip_tags("DescribableLogDirTopic")?;
-            }
+            reader.skip_tags_if(flexible, "DescribableLogDirTopic")?;
             Ok(value)
         }
 
@@ -83,26 +73,16 @@ pub mod request {
                 flexible,
                 &self.partitions,
             )?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
 
-    impl Message for DescribeLogDirsRequest {
-        const NAME: &'static str = "DescribeLogDirsRequest";
-        const LOWEST_VERSION: i16 = 1;
-        const HIGHEST_VERSION: i16 = 5;
-    }
+    impl_message!(DescribeLogDirsRequest, 1..=5);
 }
 
 pub mod response {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `DescribeLogDirsResponse`, versions 1-5.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -125,9 +105,7 @@ pub mod response {
             }
             value.results =
                 reader.structs("DescribeLogDirsResponse.Results", flexible, 5, version)?;
-            if flexible {
-                reader.skip_tags("DescribeLogDirsResponse")?;
-            }
+            reader.skip_tags_if(flexible, "DescribeLogDirsResponse")?;
             Ok(value)
         }
 
@@ -143,9 +121,7 @@ pub mod response {
                 &self.results,
                 version,
             )?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -189,16 +165,12 @@ pub mod response {
             value.topics = reader.structs("DescribeLogDirsResult.Topics", flexible, 3, version)?;
             if version >= 4 {
                 value.total_bytes = reader.i64("DescribeLogDirsResult.TotalBytes")?;
-            }
-            if version >= 4 {
                 value.usable_bytes = reader.i64("DescribeLogDirsResult.UsableBytes")?;
             }
             if version >= 5 {
                 value.is_cordoned = reader.bool("DescribeLogDirsResult.IsCordoned")?;
             }
-            if flexible {
-                reader.skip_tags("DescribeLogDirsResult")?;
-            }
+            reader.skip_tags_if(flexible, "DescribeLogDirsResult")?;
             Ok(value)
         }
 
@@ -214,16 +186,12 @@ pub mod response {
             )?;
             if version >= 4 {
                 writer.i64(self.total_bytes);
-            }
-            if version >= 4 {
                 writer.i64(self.usable_bytes);
             }
             if version >= 5 {
                 writer.bool(self.is_cordoned);
             }
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -244,9 +212,7 @@ pub mod response {
             value.name = reader.text("DescribeLogDirsTopic.Name", flexible)?;
             value.partitions =
                 reader.structs("DescribeLogDirsTopic.Partitions", flexible, 21, version)?;
-            if flexible {
-                reader.skip_tags("DescribeLogDirsTopic")?;
-            }
+            reader.skip_tags_if(flexible, "DescribeLogDirsTopic")?;
             Ok(value)
         }
 
@@ -259,9 +225,7 @@ pub mod response {
                 &self.partitions,
                 version,
             )?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -287,9 +251,7 @@ pub mod response {
             value.partition_size = reader.i64("DescribeLogDirsPartition.PartitionSize")?;
             value.offset_lag = reader.i64("DescribeLogDirsPartition.OffsetLag")?;
             value.is_future_key = reader.bool("DescribeLogDirsPartition.IsFutureKey")?;
-            if flexible {
-                reader.skip_tags("DescribeLogDirsPartition")?;
-            }
+            reader.skip_tags_if(flexible, "DescribeLogDirsPartition")?;
             Ok(value)
         }
 
@@ -299,18 +261,12 @@ pub mod response {
             writer.i64(self.partition_size);
             writer.i64(self.offset_lag);
             writer.bool(self.is_future_key);
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
 
-    impl Message for DescribeLogDirsResponse {
-        const NAME: &'static str = "DescribeLogDirsResponse";
-        const LOWEST_VERSION: i16 = 1;
-        const HIGHEST_VERSION: i16 = 5;
-    }
+    impl_message!(DescribeLogDirsResponse, 1..=5);
 }
 
 impl crate::Request for DescribeLogDirsRequest {

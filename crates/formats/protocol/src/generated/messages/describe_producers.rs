@@ -4,11 +4,7 @@ pub use request::{DescribeProducersRequest, TopicRequest};
 pub use response::{DescribeProducersResponse, PartitionResponse, ProducerState, TopicResponse};
 
 pub mod request {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `DescribeProducersRequest`, versions 0.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -32,7 +28,7 @@ pub mod request {
                 &self.topics,
                 version,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -62,24 +58,16 @@ pub mod request {
                 true,
                 &self.partition_indexes,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for DescribeProducersRequest {
-        const NAME: &'static str = "DescribeProducersRequest";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 0;
-    }
+    impl_message!(DescribeProducersRequest, 0..=0);
 }
 
 pub mod response {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `DescribeProducersResponse`, versions 0.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -107,7 +95,7 @@ pub mod response {
                 &self.topics,
                 version,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -133,7 +121,7 @@ pub mod response {
         fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
             writer.text("TopicResponse.Name", true, &self.name)?;
             writer.structs("TopicResponse.Partitions", true, &self.partitions, version)?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -177,7 +165,7 @@ pub mod response {
                 &self.active_producers,
                 version,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -232,16 +220,12 @@ pub mod response {
             writer.i64(self.last_timestamp);
             writer.i32(self.coordinator_epoch);
             writer.i64(self.current_txn_start_offset);
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for DescribeProducersResponse {
-        const NAME: &'static str = "DescribeProducersResponse";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 0;
-    }
+    impl_message!(DescribeProducersResponse, 0..=0);
 }
 
 impl crate::Request for DescribeProducersRequest {

@@ -4,11 +4,7 @@ pub use request::DescribeQuorumRequest;
 pub use response::{DescribeQuorumResponse, Listener, Node, ReplicaState};
 
 pub mod request {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `DescribeQuorumRequest`, versions 0-2.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -27,7 +23,7 @@ pub mod request {
 
         fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
             writer.structs("DescribeQuorumRequest.Topics", true, &self.topics, version)?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -53,7 +49,7 @@ pub mod request {
         fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
             writer.text("TopicData.TopicName", true, &self.topic_name)?;
             writer.structs("TopicData.Partitions", true, &self.partitions, version)?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -75,24 +71,16 @@ pub mod request {
 
         fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
             writer.i32(self.partition_index);
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for DescribeQuorumRequest {
-        const NAME: &'static str = "DescribeQuorumRequest";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 2;
-    }
+    impl_message!(DescribeQuorumRequest, 0..=2);
 }
 
 pub mod response {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `DescribeQuorumResponse`, versions 0-2.
     #[derive(Clone, Debug, PartialEq)]
@@ -147,12 +135,9 @@ pub mod response {
             if version >= 2 {
                 writer.structs("DescribeQuorumResponse.Nodes", true, &self.nodes, version)?;
             } else if !self.nodes.is_empty() {
-                return Err(EncodeError::NotInVersion {
-                    field: "DescribeQuorumResponse.Nodes",
-                    version,
-                });
+                return not_in_version("DescribeQuorumResponse.Nodes", version);
             }
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -178,7 +163,7 @@ pub mod response {
         fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
             writer.text("TopicData.TopicName", true, &self.topic_name)?;
             writer.structs("TopicData.Partitions", true, &self.partitions, version)?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -257,7 +242,7 @@ pub mod response {
                 version,
             )?;
             writer.structs("PartitionData.Observers", true, &self.observers, version)?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -283,7 +268,7 @@ pub mod response {
         fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
             writer.i32(self.node_id);
             writer.structs("Node.Listeners", true, &self.listeners, version)?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -313,7 +298,7 @@ pub mod response {
             writer.text("Listener.Name", true, &self.name)?;
             writer.text("Listener.Host", true, &self.host)?;
             writer.u16(self.port);
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -355,8 +340,6 @@ pub mod response {
             value.log_end_offset = reader.i64("ReplicaState.LogEndOffset")?;
             if version >= 1 {
                 value.last_fetch_timestamp = reader.i64("ReplicaState.LastFetchTimestamp")?;
-            }
-            if version >= 1 {
                 value.last_caught_up_timestamp =
                     reader.i64("ReplicaState.LastCaughtUpTimestamp")?;
             }
@@ -369,28 +352,19 @@ pub mod response {
             if version >= 2 {
                 writer.uuid(self.replica_directory_id);
             } else if !self.replica_directory_id.is_zero() {
-                return Err(EncodeError::NotInVersion {
-                    field: "ReplicaState.ReplicaDirectoryId",
-                    version,
-                });
+                return not_in_version("ReplicaState.ReplicaDirectoryId", version);
             }
             writer.i64(self.log_end_offset);
             if version >= 1 {
                 writer.i64(self.last_fetch_timestamp);
-            }
-            if version >= 1 {
                 writer.i64(self.last_caught_up_timestamp);
             }
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for DescribeQuorumResponse {
-        const NAME: &'static str = "DescribeQuorumResponse";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 2;
-    }
+    impl_message!(DescribeQuorumResponse, 0..=2);
 }
 
 impl crate::Request for DescribeQuorumRequest {

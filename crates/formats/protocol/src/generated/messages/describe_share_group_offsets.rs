@@ -10,11 +10,7 @@ pub use response::{
 };
 
 pub mod request {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `DescribeShareGroupOffsetsRequest`, versions 0-1.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -39,7 +35,7 @@ pub mod request {
                 &self.groups,
                 version,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -88,7 +84,7 @@ pub mod request {
                 self.topics.as_ref(),
                 version,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -124,24 +120,16 @@ pub mod request {
                 true,
                 &self.partitions,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for DescribeShareGroupOffsetsRequest {
-        const NAME: &'static str = "DescribeShareGroupOffsetsRequest";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 1;
-    }
+    impl_message!(DescribeShareGroupOffsetsRequest, 0..=1);
 }
 
 pub mod response {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `DescribeShareGroupOffsetsResponse`, versions 0-1.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -171,7 +159,7 @@ pub mod response {
                 &self.groups,
                 version,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -224,7 +212,7 @@ pub mod response {
                 true,
                 self.error_message.as_ref(),
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -269,7 +257,7 @@ pub mod response {
                 &self.partitions,
                 version,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -339,16 +327,12 @@ pub mod response {
                 true,
                 self.error_message.as_ref(),
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for DescribeShareGroupOffsetsResponse {
-        const NAME: &'static str = "DescribeShareGroupOffsetsResponse";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 1;
-    }
+    impl_message!(DescribeShareGroupOffsetsResponse, 0..=1);
 }
 
 impl crate::Request for DescribeShareGroupOffsetsRequest {

@@ -7,11 +7,7 @@ pub use response::{
 };
 
 pub mod request {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `DescribeTopicPartitionsRequest`, versions 0.
     #[derive(Clone, Debug, PartialEq)]
@@ -56,7 +52,7 @@ pub mod request {
             )?;
             writer.i32(self.response_partition_limit);
             writer.nullable_struct(self.cursor.as_ref(), version)?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -78,7 +74,7 @@ pub mod request {
 
         fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
             writer.text("TopicRequest.Name", true, &self.name)?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -104,24 +100,16 @@ pub mod request {
         fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
             writer.text("Cursor.TopicName", true, &self.topic_name)?;
             writer.i32(self.partition_index);
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for DescribeTopicPartitionsRequest {
-        const NAME: &'static str = "DescribeTopicPartitionsRequest";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 0;
-    }
+    impl_message!(DescribeTopicPartitionsRequest, 0..=0);
 }
 
 pub mod response {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `DescribeTopicPartitionsResponse`, versions 0.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -156,7 +144,7 @@ pub mod response {
                 version,
             )?;
             writer.nullable_struct(self.next_cursor.as_ref(), version)?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -226,7 +214,7 @@ pub mod response {
                 version,
             )?;
             writer.i32(self.topic_authorized_operations);
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -331,7 +319,7 @@ pub mod response {
                 true,
                 &self.offline_replicas,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -357,16 +345,12 @@ pub mod response {
         fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
             writer.text("Cursor.TopicName", true, &self.topic_name)?;
             writer.i32(self.partition_index);
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for DescribeTopicPartitionsResponse {
-        const NAME: &'static str = "DescribeTopicPartitionsResponse";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 0;
-    }
+    impl_message!(DescribeTopicPartitionsResponse, 0..=0);
 }
 
 impl crate::Request for DescribeTopicPartitionsRequest {

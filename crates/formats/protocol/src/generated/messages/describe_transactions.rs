@@ -4,11 +4,7 @@ pub use request::DescribeTransactionsRequest;
 pub use response::{DescribeTransactionsResponse, TopicData, TransactionState};
 
 pub mod request {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `DescribeTransactionsRequest`, versions 0.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -32,24 +28,16 @@ pub mod request {
                 true,
                 &self.transactional_ids,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for DescribeTransactionsRequest {
-        const NAME: &'static str = "DescribeTransactionsRequest";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 0;
-    }
+    impl_message!(DescribeTransactionsRequest, 0..=0);
 }
 
 pub mod response {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `DescribeTransactionsResponse`, versions 0.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -82,7 +70,7 @@ pub mod response {
                 &self.transaction_states,
                 version,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -141,7 +129,7 @@ pub mod response {
             writer.i64(self.producer_id);
             writer.i16(self.producer_epoch);
             writer.structs("TransactionState.Topics", true, &self.topics, version)?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -167,16 +155,12 @@ pub mod response {
         fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
             writer.text("TopicData.Topic", true, &self.topic)?;
             writer.values("TopicData.Partitions", true, &self.partitions)?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for DescribeTransactionsResponse {
-        const NAME: &'static str = "DescribeTransactionsResponse";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 0;
-    }
+    impl_message!(DescribeTransactionsResponse, 0..=0);
 }
 
 impl crate::Request for DescribeTransactionsRequest {

@@ -6,11 +6,7 @@ pub use response::{
 };
 
 pub mod request {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `DescribeUserScramCredentialsRequest`, versions 0.
     #[derive(Clone, Debug, PartialEq)]
@@ -47,7 +43,7 @@ pub mod request {
                 self.users.as_ref(),
                 version,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -69,24 +65,16 @@ pub mod request {
 
         fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
             writer.text("UserName.Name", true, &self.name)?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for DescribeUserScramCredentialsRequest {
-        const NAME: &'static str = "DescribeUserScramCredentialsRequest";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 0;
-    }
+    impl_message!(DescribeUserScramCredentialsRequest, 0..=0);
 }
 
 pub mod response {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `DescribeUserScramCredentialsResponse`, versions 0.
     #[derive(Clone, Debug, PartialEq)]
@@ -144,7 +132,7 @@ pub mod response {
                 &self.results,
                 version,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -204,7 +192,7 @@ pub mod response {
                 &self.credential_infos,
                 version,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -230,16 +218,12 @@ pub mod response {
         fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
             writer.i8(self.mechanism);
             writer.i32(self.iterations);
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for DescribeUserScramCredentialsResponse {
-        const NAME: &'static str = "DescribeUserScramCredentialsResponse";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 0;
-    }
+    impl_message!(DescribeUserScramCredentialsResponse, 0..=0);
 }
 
 impl crate::Request for DescribeUserScramCredentialsRequest {

@@ -4,11 +4,7 @@ pub use request::{ElectLeadersRequest, TopicPartitions};
 pub use response::{ElectLeadersResponse, PartitionResult, ReplicaElectionResult};
 
 pub mod request {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `ElectLeadersRequest`, versions 0-2.
     #[derive(Clone, Debug, PartialEq)]
@@ -45,9 +41,7 @@ pub mod request {
                 version,
             )?;
             value.timeout_ms = reader.i32("ElectLeadersRequest.TimeoutMs")?;
-            if flexible {
-                reader.skip_tags("ElectLeadersRequest")?;
-            }
+            reader.skip_tags_if(flexible, "ElectLeadersRequest")?;
             Ok(value)
         }
 
@@ -56,10 +50,7 @@ pub mod request {
             if version >= 1 {
                 writer.i8(self.election_type);
             } else if self.election_type != 0 {
-                return Err(EncodeError::NotInVersion {
-                    field: "ElectLeadersRequest.ElectionType",
-                    version,
-                });
+                return not_in_version("ElectLeadersRequest.ElectionType", version);
             }
             writer.nullable_structs(
                 "ElectLeadersRequest.TopicPartitions",
@@ -68,9 +59,7 @@ pub mod request {
                 version,
             )?;
             writer.i32(self.timeout_ms);
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -90,9 +79,7 @@ pub mod request {
             let mut value = Self::default();
             value.topic = reader.text("TopicPartitions.Topic", flexible)?;
             value.partitions = reader.values("TopicPartitions.Partitions", flexible)?;
-            if flexible {
-                reader.skip_tags("TopicPartitions")?;
-            }
+            reader.skip_tags_if(flexible, "TopicPartitions")?;
             Ok(value)
         }
 
@@ -100,26 +87,16 @@ pub mod request {
             let flexible = version >= 2;
             writer.text("TopicPartitions.Topic", flexible, &self.topic)?;
             writer.values("TopicPartitions.Partitions", flexible, &self.partitions)?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
 
-    impl Message for ElectLeadersRequest {
-        const NAME: &'static str = "ElectLeadersRequest";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 2;
-    }
+    impl_message!(ElectLeadersRequest, 0..=2);
 }
 
 pub mod response {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `ElectLeadersResponse`, versions 0-2.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -146,9 +123,7 @@ pub mod response {
                 3,
                 version,
             )?;
-            if flexible {
-                reader.skip_tags("ElectLeadersResponse")?;
-            }
+            reader.skip_tags_if(flexible, "ElectLeadersResponse")?;
             Ok(value)
         }
 
@@ -158,10 +133,7 @@ pub mod response {
             if version >= 1 {
                 writer.i16(self.error_code);
             } else if self.error_code != 0 {
-                return Err(EncodeError::NotInVersion {
-                    field: "ElectLeadersResponse.ErrorCode",
-                    version,
-                });
+                return not_in_version("ElectLeadersResponse.ErrorCode", version);
             }
             writer.structs(
                 "ElectLeadersResponse.ReplicaElectionResults",
@@ -169,9 +141,7 @@ pub mod response {
                 &self.replica_election_results,
                 version,
             )?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -196,9 +166,7 @@ pub mod response {
                 8,
                 version,
             )?;
-            if flexible {
-                reader.skip_tags("ReplicaElectionResult")?;
-            }
+            reader.skip_tags_if(flexible, "ReplicaElectionResult")?;
             Ok(value)
         }
 
@@ -211,9 +179,7 @@ pub mod response {
                 &self.partition_result,
                 version,
             )?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -246,9 +212,7 @@ pub mod response {
             value.partition_id = reader.i32("PartitionResult.PartitionId")?;
             value.error_code = reader.i16("PartitionResult.ErrorCode")?;
             value.error_message = reader.nullable_text("PartitionResult.ErrorMessage", flexible)?;
-            if flexible {
-                reader.skip_tags("PartitionResult")?;
-            }
+            reader.skip_tags_if(flexible, "PartitionResult")?;
             Ok(value)
         }
 
@@ -261,18 +225,12 @@ pub mod response {
                 flexible,
                 self.error_message.as_ref(),
             )?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
 
-    impl Message for ElectLeadersResponse {
-        const NAME: &'static str = "ElectLeadersResponse";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 2;
-    }
+    impl_message!(ElectLeadersResponse, 0..=2);
 }
 
 impl crate::Request for ElectLeadersRequest {

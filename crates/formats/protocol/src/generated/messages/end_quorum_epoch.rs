@@ -4,11 +4,7 @@ pub use request::{EndQuorumEpochRequest, LeaderEndpoint, ReplicaInfo};
 pub use response::{EndQuorumEpochResponse, NodeEndpoint};
 
 pub mod request {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `EndQuorumEpochRequest`, versions 0-1.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -35,9 +31,7 @@ pub mod request {
                     version,
                 )?;
             }
-            if flexible {
-                reader.skip_tags("EndQuorumEpochRequest")?;
-            }
+            reader.skip_tags_if(flexible, "EndQuorumEpochRequest")?;
             Ok(value)
         }
 
@@ -62,9 +56,7 @@ pub mod request {
                     version,
                 )?;
             }
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -84,9 +76,7 @@ pub mod request {
             let mut value = Self::default();
             value.topic_name = reader.text("TopicData.TopicName", flexible)?;
             value.partitions = reader.structs("TopicData.Partitions", flexible, 14, version)?;
-            if flexible {
-                reader.skip_tags("TopicData")?;
-            }
+            reader.skip_tags_if(flexible, "TopicData")?;
             Ok(value)
         }
 
@@ -94,9 +84,7 @@ pub mod request {
             let flexible = version >= 1;
             writer.text("TopicData.TopicName", flexible, &self.topic_name)?;
             writer.structs("TopicData.Partitions", flexible, &self.partitions, version)?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -131,9 +119,7 @@ pub mod request {
                 value.preferred_candidates =
                     reader.structs("PartitionData.PreferredCandidates", flexible, 21, version)?;
             }
-            if flexible {
-                reader.skip_tags("PartitionData")?;
-            }
+            reader.skip_tags_if(flexible, "PartitionData")?;
             Ok(value)
         }
 
@@ -157,9 +143,7 @@ pub mod request {
                     version,
                 )?;
             }
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -185,7 +169,7 @@ pub mod request {
         fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
             writer.i32(self.candidate_id);
             writer.uuid(self.candidate_directory_id);
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -215,24 +199,16 @@ pub mod request {
             writer.text("LeaderEndpoint.Name", true, &self.name)?;
             writer.text("LeaderEndpoint.Host", true, &self.host)?;
             writer.u16(self.port);
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for EndQuorumEpochRequest {
-        const NAME: &'static str = "EndQuorumEpochRequest";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 1;
-    }
+    impl_message!(EndQuorumEpochRequest, 0..=1);
 }
 
 pub mod response {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `EndQuorumEpochResponse`, versions 0-1.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -280,10 +256,7 @@ pub mod response {
                 version,
             )?;
             if !(version >= 1) && !self.node_endpoints.is_empty() {
-                return Err(EncodeError::NotInVersion {
-                    field: "EndQuorumEpochResponse.NodeEndpoints",
-                    version,
-                });
+                return not_in_version("EndQuorumEpochResponse.NodeEndpoints", version);
             }
             if flexible {
                 let count = writer.begin_tags();
@@ -317,9 +290,7 @@ pub mod response {
             let mut value = Self::default();
             value.topic_name = reader.text("TopicData.TopicName", flexible)?;
             value.partitions = reader.structs("TopicData.Partitions", flexible, 14, version)?;
-            if flexible {
-                reader.skip_tags("TopicData")?;
-            }
+            reader.skip_tags_if(flexible, "TopicData")?;
             Ok(value)
         }
 
@@ -327,9 +298,7 @@ pub mod response {
             let flexible = version >= 1;
             writer.text("TopicData.TopicName", flexible, &self.topic_name)?;
             writer.structs("TopicData.Partitions", flexible, &self.partitions, version)?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -355,9 +324,7 @@ pub mod response {
             value.error_code = reader.i16("PartitionData.ErrorCode")?;
             value.leader_id = reader.i32("PartitionData.LeaderId")?;
             value.leader_epoch = reader.i32("PartitionData.LeaderEpoch")?;
-            if flexible {
-                reader.skip_tags("PartitionData")?;
-            }
+            reader.skip_tags_if(flexible, "PartitionData")?;
             Ok(value)
         }
 
@@ -367,9 +334,7 @@ pub mod response {
             writer.i16(self.error_code);
             writer.i32(self.leader_id);
             writer.i32(self.leader_epoch);
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -399,16 +364,12 @@ pub mod response {
             writer.i32(self.node_id);
             writer.text("NodeEndpoint.Host", true, &self.host)?;
             writer.u16(self.port);
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for EndQuorumEpochResponse {
-        const NAME: &'static str = "EndQuorumEpochResponse";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 1;
-    }
+    impl_message!(EndQuorumEpochResponse, 0..=1);
 }
 
 impl crate::Request for EndQuorumEpochRequest {

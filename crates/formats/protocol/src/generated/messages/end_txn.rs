@@ -4,11 +4,7 @@ pub use request::EndTxnRequest;
 pub use response::EndTxnResponse;
 
 pub mod request {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `EndTxnRequest`, versions 0-5.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -31,9 +27,7 @@ pub mod request {
             value.producer_id = reader.i64("EndTxnRequest.ProducerId")?;
             value.producer_epoch = reader.i16("EndTxnRequest.ProducerEpoch")?;
             value.committed = reader.bool("EndTxnRequest.Committed")?;
-            if flexible {
-                reader.skip_tags("EndTxnRequest")?;
-            }
+            reader.skip_tags_if(flexible, "EndTxnRequest")?;
             Ok(value)
         }
 
@@ -47,26 +41,16 @@ pub mod request {
             writer.i64(self.producer_id);
             writer.i16(self.producer_epoch);
             writer.bool(self.committed);
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
 
-    impl Message for EndTxnRequest {
-        const NAME: &'static str = "EndTxnRequest";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 5;
-    }
+    impl_message!(EndTxnRequest, 0..=5);
 }
 
 pub mod response {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `EndTxnResponse`, versions 0-5.
     #[derive(Clone, Debug, PartialEq)]
@@ -100,13 +84,9 @@ pub mod response {
             value.error_code = reader.i16("EndTxnResponse.ErrorCode")?;
             if version >= 5 {
                 value.producer_id = reader.i64("EndTxnResponse.ProducerId")?;
-            }
-            if version >= 5 {
                 value.producer_epoch = reader.i16("EndTxnResponse.ProducerEpoch")?;
             }
-            if flexible {
-                reader.skip_tags("EndTxnResponse")?;
-            }
+            reader.skip_tags_if(flexible, "EndTxnResponse")?;
             Ok(value)
         }
 
@@ -116,22 +96,14 @@ pub mod response {
             writer.i16(self.error_code);
             if version >= 5 {
                 writer.i64(self.producer_id);
-            }
-            if version >= 5 {
                 writer.i16(self.producer_epoch);
             }
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
 
-    impl Message for EndTxnResponse {
-        const NAME: &'static str = "EndTxnResponse";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 5;
-    }
+    impl_message!(EndTxnResponse, 0..=5);
 }
 
 impl crate::Request for EndTxnRequest {

@@ -4,11 +4,7 @@ pub use request::EnvelopeRequest;
 pub use response::EnvelopeResponse;
 
 pub mod request {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `EnvelopeRequest`, versions 0.
     #[derive(Clone, Debug, PartialEq)]
@@ -54,24 +50,16 @@ pub mod request {
                 true,
                 &self.client_host_address,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for EnvelopeRequest {
-        const NAME: &'static str = "EnvelopeRequest";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 0;
-    }
+    impl_message!(EnvelopeRequest, 0..=0);
 }
 
 pub mod response {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `EnvelopeResponse`, versions 0.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -98,16 +86,12 @@ pub mod response {
                 self.response_data.as_ref(),
             )?;
             writer.i16(self.error_code);
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for EnvelopeResponse {
-        const NAME: &'static str = "EnvelopeResponse";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 0;
-    }
+    impl_message!(EnvelopeResponse, 0..=0);
 }
 
 impl crate::Request for EnvelopeRequest {

@@ -4,11 +4,7 @@ pub use request::ExpireDelegationTokenRequest;
 pub use response::ExpireDelegationTokenResponse;
 
 pub mod request {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `ExpireDelegationTokenRequest`, versions 1-2.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -26,9 +22,7 @@ pub mod request {
             value.hmac = reader.bytes("ExpireDelegationTokenRequest.Hmac", flexible)?;
             value.expiry_time_period_ms =
                 reader.i64("ExpireDelegationTokenRequest.ExpiryTimePeriodMs")?;
-            if flexible {
-                reader.skip_tags("ExpireDelegationTokenRequest")?;
-            }
+            reader.skip_tags_if(flexible, "ExpireDelegationTokenRequest")?;
             Ok(value)
         }
 
@@ -36,26 +30,16 @@ pub mod request {
             let flexible = version >= 2;
             writer.bytes("ExpireDelegationTokenRequest.Hmac", flexible, &self.hmac)?;
             writer.i64(self.expiry_time_period_ms);
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
 
-    impl Message for ExpireDelegationTokenRequest {
-        const NAME: &'static str = "ExpireDelegationTokenRequest";
-        const LOWEST_VERSION: i16 = 1;
-        const HIGHEST_VERSION: i16 = 2;
-    }
+    impl_message!(ExpireDelegationTokenRequest, 1..=2);
 }
 
 pub mod response {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `ExpireDelegationTokenResponse`, versions 1-2.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -76,9 +60,7 @@ pub mod response {
             value.expiry_timestamp_ms =
                 reader.i64("ExpireDelegationTokenResponse.ExpiryTimestampMs")?;
             value.throttle_time_ms = reader.i32("ExpireDelegationTokenResponse.ThrottleTimeMs")?;
-            if flexible {
-                reader.skip_tags("ExpireDelegationTokenResponse")?;
-            }
+            reader.skip_tags_if(flexible, "ExpireDelegationTokenResponse")?;
             Ok(value)
         }
 
@@ -87,18 +69,12 @@ pub mod response {
             writer.i16(self.error_code);
             writer.i64(self.expiry_timestamp_ms);
             writer.i32(self.throttle_time_ms);
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
 
-    impl Message for ExpireDelegationTokenResponse {
-        const NAME: &'static str = "ExpireDelegationTokenResponse";
-        const LOWEST_VERSION: i16 = 1;
-        const HIGHEST_VERSION: i16 = 2;
-    }
+    impl_message!(ExpireDelegationTokenResponse, 1..=2);
 }
 
 impl crate::Request for ExpireDelegationTokenRequest {

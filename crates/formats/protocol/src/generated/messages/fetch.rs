@@ -7,11 +7,7 @@ pub use response::{
 };
 
 pub mod request {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `FetchRequest`, versions 4-18.
     #[derive(Clone, Debug, PartialEq)]
@@ -74,8 +70,6 @@ pub mod request {
             value.isolation_level = reader.i8("FetchRequest.IsolationLevel")?;
             if version >= 7 {
                 value.session_id = reader.i32("FetchRequest.SessionId")?;
-            }
-            if version >= 7 {
                 value.session_epoch = reader.i32("FetchRequest.SessionEpoch")?;
             }
             value.topics = reader.structs("FetchRequest.Topics", flexible, 3, version)?;
@@ -109,16 +103,10 @@ pub mod request {
             if version <= 14 {
                 writer.i32(self.replica_id);
             } else if self.replica_id != -1 {
-                return Err(EncodeError::NotInVersion {
-                    field: "FetchRequest.ReplicaId",
-                    version,
-                });
+                return not_in_version("FetchRequest.ReplicaId", version);
             }
             if !(version >= 15) && self.replica_state != ReplicaState::default() {
-                return Err(EncodeError::NotInVersion {
-                    field: "FetchRequest.ReplicaState",
-                    version,
-                });
+                return not_in_version("FetchRequest.ReplicaState", version);
             }
             writer.i32(self.max_wait_ms);
             writer.i32(self.min_bytes);
@@ -126,8 +114,6 @@ pub mod request {
             writer.i8(self.isolation_level);
             if version >= 7 {
                 writer.i32(self.session_id);
-            }
-            if version >= 7 {
                 writer.i32(self.session_epoch);
             }
             writer.structs("FetchRequest.Topics", flexible, &self.topics, version)?;
@@ -139,10 +125,7 @@ pub mod request {
                     version,
                 )?;
             } else if !self.forgotten_topics_data.is_empty() {
-                return Err(EncodeError::NotInVersion {
-                    field: "FetchRequest.ForgottenTopicsData",
-                    version,
-                });
+                return not_in_version("FetchRequest.ForgottenTopicsData", version);
             }
             if version >= 11 {
                 writer.text("FetchRequest.RackId", flexible, &self.rack_id)?;
@@ -198,7 +181,7 @@ pub mod request {
         fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
             writer.i32(self.replica_id);
             writer.i64(self.replica_epoch);
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -225,9 +208,7 @@ pub mod request {
                 value.topic_id = reader.uuid("FetchTopic.TopicId")?;
             }
             value.partitions = reader.structs("FetchTopic.Partitions", flexible, 16, version)?;
-            if flexible {
-                reader.skip_tags("FetchTopic")?;
-            }
+            reader.skip_tags_if(flexible, "FetchTopic")?;
             Ok(value)
         }
 
@@ -240,9 +221,7 @@ pub mod request {
                 writer.uuid(self.topic_id);
             }
             writer.structs("FetchTopic.Partitions", flexible, &self.partitions, version)?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -327,10 +306,7 @@ pub mod request {
             if version >= 12 {
                 writer.i32(self.last_fetched_epoch);
             } else if self.last_fetched_epoch != -1 {
-                return Err(EncodeError::NotInVersion {
-                    field: "FetchPartition.LastFetchedEpoch",
-                    version,
-                });
+                return not_in_version("FetchPartition.LastFetchedEpoch", version);
             }
             if version >= 5 {
                 writer.i64(self.log_start_offset);
@@ -375,9 +351,7 @@ pub mod request {
                 value.topic_id = reader.uuid("ForgottenTopic.TopicId")?;
             }
             value.partitions = reader.values("ForgottenTopic.Partitions", flexible)?;
-            if flexible {
-                reader.skip_tags("ForgottenTopic")?;
-            }
+            reader.skip_tags_if(flexible, "ForgottenTopic")?;
             Ok(value)
         }
 
@@ -390,26 +364,16 @@ pub mod request {
                 writer.uuid(self.topic_id);
             }
             writer.values("ForgottenTopic.Partitions", flexible, &self.partitions)?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
 
-    impl Message for FetchRequest {
-        const NAME: &'static str = "FetchRequest";
-        const LOWEST_VERSION: i16 = 4;
-        const HIGHEST_VERSION: i16 = 18;
-    }
+    impl_message!(FetchRequest, 4..=18);
 }
 
 pub mod response {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `FetchResponse`, versions 4-18.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -433,8 +397,6 @@ pub mod response {
             value.throttle_time_ms = reader.i32("FetchResponse.ThrottleTimeMs")?;
             if version >= 7 {
                 value.error_code = reader.i16("FetchResponse.ErrorCode")?;
-            }
-            if version >= 7 {
                 value.session_id = reader.i32("FetchResponse.SessionId")?;
             }
             value.responses = reader.structs("FetchResponse.Responses", flexible, 3, version)?;
@@ -458,14 +420,9 @@ pub mod response {
             writer.i32(self.throttle_time_ms);
             if version >= 7 {
                 writer.i16(self.error_code);
-            }
-            if version >= 7 {
                 writer.i32(self.session_id);
             } else if self.session_id != 0 {
-                return Err(EncodeError::NotInVersion {
-                    field: "FetchResponse.SessionId",
-                    version,
-                });
+                return not_in_version("FetchResponse.SessionId", version);
             }
             writer.structs(
                 "FetchResponse.Responses",
@@ -474,10 +431,7 @@ pub mod response {
                 version,
             )?;
             if !(version >= 16) && !self.node_endpoints.is_empty() {
-                return Err(EncodeError::NotInVersion {
-                    field: "FetchResponse.NodeEndpoints",
-                    version,
-                });
+                return not_in_version("FetchResponse.NodeEndpoints", version);
             }
             if flexible {
                 let count = writer.begin_tags();
@@ -519,9 +473,7 @@ pub mod response {
             }
             value.partitions =
                 reader.structs("FetchableTopicResponse.Partitions", flexible, 30, version)?;
-            if flexible {
-                reader.skip_tags("FetchableTopicResponse")?;
-            }
+            reader.skip_tags_if(flexible, "FetchableTopicResponse")?;
             Ok(value)
         }
 
@@ -539,9 +491,7 @@ pub mod response {
                 &self.partitions,
                 version,
             )?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -636,22 +586,13 @@ pub mod response {
                 writer.i64(self.log_start_offset);
             }
             if !(version >= 12) && self.diverging_epoch != EpochEndOffset::default() {
-                return Err(EncodeError::NotInVersion {
-                    field: "PartitionData.DivergingEpoch",
-                    version,
-                });
+                return not_in_version("PartitionData.DivergingEpoch", version);
             }
             if !(version >= 12) && self.current_leader != LeaderIdAndEpoch::default() {
-                return Err(EncodeError::NotInVersion {
-                    field: "PartitionData.CurrentLeader",
-                    version,
-                });
+                return not_in_version("PartitionData.CurrentLeader", version);
             }
             if !(version >= 12) && self.snapshot_id != SnapshotId::default() {
-                return Err(EncodeError::NotInVersion {
-                    field: "PartitionData.SnapshotId",
-                    version,
-                });
+                return not_in_version("PartitionData.SnapshotId", version);
             }
             writer.nullable_structs(
                 "PartitionData.AbortedTransactions",
@@ -662,10 +603,7 @@ pub mod response {
             if version >= 11 {
                 writer.i32(self.preferred_read_replica);
             } else if self.preferred_read_replica != -1 {
-                return Err(EncodeError::NotInVersion {
-                    field: "PartitionData.PreferredReadReplica",
-                    version,
-                });
+                return not_in_version("PartitionData.PreferredReadReplica", version);
             }
             writer.nullable_records("PartitionData.Records", flexible, self.records.as_ref())?;
             if flexible {
@@ -720,7 +658,7 @@ pub mod response {
         fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
             writer.i32(self.epoch);
             writer.i64(self.end_offset);
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -755,7 +693,7 @@ pub mod response {
         fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
             writer.i32(self.leader_id);
             writer.i32(self.leader_epoch);
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -790,7 +728,7 @@ pub mod response {
         fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
             writer.i64(self.end_offset);
             writer.i32(self.epoch);
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -810,9 +748,7 @@ pub mod response {
             let mut value = Self::default();
             value.producer_id = reader.i64("AbortedTransaction.ProducerId")?;
             value.first_offset = reader.i64("AbortedTransaction.FirstOffset")?;
-            if flexible {
-                reader.skip_tags("AbortedTransaction")?;
-            }
+            reader.skip_tags_if(flexible, "AbortedTransaction")?;
             Ok(value)
         }
 
@@ -820,9 +756,7 @@ pub mod response {
             let flexible = version >= 12;
             writer.i64(self.producer_id);
             writer.i64(self.first_offset);
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -856,16 +790,12 @@ pub mod response {
             writer.text("NodeEndpoint.Host", true, &self.host)?;
             writer.i32(self.port);
             writer.nullable_text("NodeEndpoint.Rack", true, self.rack.as_ref())?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for FetchResponse {
-        const NAME: &'static str = "FetchResponse";
-        const LOWEST_VERSION: i16 = 4;
-        const HIGHEST_VERSION: i16 = 18;
-    }
+    impl_message!(FetchResponse, 4..=18);
 }
 
 impl crate::Request for FetchRequest {

@@ -4,11 +4,7 @@ pub use request::FetchSnapshotRequest;
 pub use response::{FetchSnapshotResponse, LeaderIdAndEpoch, NodeEndpoint};
 
 pub mod request {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `FetchSnapshotRequest`, versions 0-1.
     #[derive(Clone, Debug, PartialEq)]
@@ -93,7 +89,7 @@ pub mod request {
         fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
             writer.text("TopicSnapshot.Name", true, &self.name)?;
             writer.structs("TopicSnapshot.Partitions", true, &self.partitions, version)?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -170,24 +166,16 @@ pub mod request {
         fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
             writer.i64(self.end_offset);
             writer.i32(self.epoch);
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for FetchSnapshotRequest {
-        const NAME: &'static str = "FetchSnapshotRequest";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 1;
-    }
+    impl_message!(FetchSnapshotRequest, 0..=1);
 }
 
 pub mod response {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `FetchSnapshotResponse`, versions 0-1.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -230,10 +218,7 @@ pub mod response {
             writer.i16(self.error_code);
             writer.structs("FetchSnapshotResponse.Topics", true, &self.topics, version)?;
             if !(version >= 1) && !self.node_endpoints.is_empty() {
-                return Err(EncodeError::NotInVersion {
-                    field: "FetchSnapshotResponse.NodeEndpoints",
-                    version,
-                });
+                return not_in_version("FetchSnapshotResponse.NodeEndpoints", version);
             }
             let count = writer.begin_tags();
             if version >= 1 && !self.node_endpoints.is_empty() {
@@ -272,7 +257,7 @@ pub mod response {
         fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
             writer.text("TopicSnapshot.Name", true, &self.name)?;
             writer.structs("TopicSnapshot.Partitions", true, &self.partitions, version)?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -358,7 +343,7 @@ pub mod response {
         fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
             writer.i64(self.end_offset);
             writer.i32(self.epoch);
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -384,7 +369,7 @@ pub mod response {
         fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
             writer.i32(self.leader_id);
             writer.i32(self.leader_epoch);
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -414,16 +399,12 @@ pub mod response {
             writer.i32(self.node_id);
             writer.text("NodeEndpoint.Host", true, &self.host)?;
             writer.u16(self.port);
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for FetchSnapshotResponse {
-        const NAME: &'static str = "FetchSnapshotResponse";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 1;
-    }
+    impl_message!(FetchSnapshotResponse, 0..=1);
 }
 
 impl crate::Request for FetchSnapshotRequest {

@@ -4,11 +4,7 @@ pub use request::FindCoordinatorRequest;
 pub use response::{Coordinator, FindCoordinatorResponse};
 
 pub mod request {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `FindCoordinatorRequest`, versions 0-6.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -35,9 +31,7 @@ pub mod request {
                 value.coordinator_keys =
                     reader.values("FindCoordinatorRequest.CoordinatorKeys", flexible)?;
             }
-            if flexible {
-                reader.skip_tags("FindCoordinatorRequest")?;
-            }
+            reader.skip_tags_if(flexible, "FindCoordinatorRequest")?;
             Ok(value)
         }
 
@@ -46,18 +40,12 @@ pub mod request {
             if version <= 3 {
                 writer.text("FindCoordinatorRequest.Key", flexible, &self.key)?;
             } else if !self.key.is_empty() {
-                return Err(EncodeError::NotInVersion {
-                    field: "FindCoordinatorRequest.Key",
-                    version,
-                });
+                return not_in_version("FindCoordinatorRequest.Key", version);
             }
             if version >= 1 {
                 writer.i8(self.key_type);
             } else if self.key_type != 0 {
-                return Err(EncodeError::NotInVersion {
-                    field: "FindCoordinatorRequest.KeyType",
-                    version,
-                });
+                return not_in_version("FindCoordinatorRequest.KeyType", version);
             }
             if version >= 4 {
                 writer.values(
@@ -66,31 +54,18 @@ pub mod request {
                     &self.coordinator_keys,
                 )?;
             } else if !self.coordinator_keys.is_empty() {
-                return Err(EncodeError::NotInVersion {
-                    field: "FindCoordinatorRequest.CoordinatorKeys",
-                    version,
-                });
+                return not_in_version("FindCoordinatorRequest.CoordinatorKeys", version);
             }
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
 
-    impl Message for FindCoordinatorRequest {
-        const NAME: &'static str = "FindCoordinatorRequest";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 6;
-    }
+    impl_message!(FindCoordinatorRequest, 0..=6);
 }
 
 pub mod response {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `FindCoordinatorResponse`, versions 0-6.
     #[derive(Clone, Debug, PartialEq)]
@@ -141,11 +116,7 @@ pub mod response {
             }
             if version <= 3 {
                 value.node_id = reader.i32("FindCoordinatorResponse.NodeId")?;
-            }
-            if version <= 3 {
                 value.host = reader.text("FindCoordinatorResponse.Host", flexible)?;
-            }
-            if version <= 3 {
                 value.port = reader.i32("FindCoordinatorResponse.Port")?;
             }
             if version >= 4 {
@@ -156,9 +127,7 @@ pub mod response {
                     version,
                 )?;
             }
-            if flexible {
-                reader.skip_tags("FindCoordinatorResponse")?;
-            }
+            reader.skip_tags_if(flexible, "FindCoordinatorResponse")?;
             Ok(value)
         }
 
@@ -170,10 +139,7 @@ pub mod response {
             if version <= 3 {
                 writer.i16(self.error_code);
             } else if self.error_code != 0 {
-                return Err(EncodeError::NotInVersion {
-                    field: "FindCoordinatorResponse.ErrorCode",
-                    version,
-                });
+                return not_in_version("FindCoordinatorResponse.ErrorCode", version);
             }
             if (1..=3).contains(&version) {
                 writer.nullable_text(
@@ -184,27 +150,14 @@ pub mod response {
             }
             if version <= 3 {
                 writer.i32(self.node_id);
-            } else if self.node_id != 0 {
-                return Err(EncodeError::NotInVersion {
-                    field: "FindCoordinatorResponse.NodeId",
-                    version,
-                });
-            }
-            if version <= 3 {
                 writer.text("FindCoordinatorResponse.Host", flexible, &self.host)?;
-            } else if !self.host.is_empty() {
-                return Err(EncodeError::NotInVersion {
-                    field: "FindCoordinatorResponse.Host",
-                    version,
-                });
-            }
-            if version <= 3 {
                 writer.i32(self.port);
+            } else if self.node_id != 0 {
+                return not_in_version("FindCoordinatorResponse.NodeId", version);
+            } else if !self.host.is_empty() {
+                return not_in_version("FindCoordinatorResponse.Host", version);
             } else if self.port != 0 {
-                return Err(EncodeError::NotInVersion {
-                    field: "FindCoordinatorResponse.Port",
-                    version,
-                });
+                return not_in_version("FindCoordinatorResponse.Port", version);
             }
             if version >= 4 {
                 writer.structs(
@@ -214,14 +167,9 @@ pub mod response {
                     version,
                 )?;
             } else if !self.coordinators.is_empty() {
-                return Err(EncodeError::NotInVersion {
-                    field: "FindCoordinatorResponse.Coordinators",
-                    version,
-                });
+                return not_in_version("FindCoordinatorResponse.Coordinators", version);
             }
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -280,16 +228,12 @@ pub mod response {
                 true,
                 self.error_message.as_ref(),
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for FindCoordinatorResponse {
-        const NAME: &'static str = "FindCoordinatorResponse";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 6;
-    }
+    impl_message!(FindCoordinatorResponse, 0..=6);
 }
 
 impl crate::Request for FindCoordinatorRequest {

@@ -4,11 +4,7 @@ pub use request::GetTelemetrySubscriptionsRequest;
 pub use response::GetTelemetrySubscriptionsResponse;
 
 pub mod request {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `GetTelemetrySubscriptionsRequest`, versions 0.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -28,24 +24,16 @@ pub mod request {
 
         fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
             writer.uuid(self.client_instance_id);
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for GetTelemetrySubscriptionsRequest {
-        const NAME: &'static str = "GetTelemetrySubscriptionsRequest";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 0;
-    }
+    impl_message!(GetTelemetrySubscriptionsRequest, 0..=0);
 }
 
 pub mod response {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `GetTelemetrySubscriptionsResponse`, versions 0.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -114,16 +102,12 @@ pub mod response {
                 true,
                 &self.requested_metrics,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for GetTelemetrySubscriptionsResponse {
-        const NAME: &'static str = "GetTelemetrySubscriptionsResponse";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 0;
-    }
+    impl_message!(GetTelemetrySubscriptionsResponse, 0..=0);
 }
 
 impl crate::Request for GetTelemetrySubscriptionsRequest {

@@ -4,11 +4,7 @@ pub use request::HeartbeatRequest;
 pub use response::HeartbeatResponse;
 
 pub mod request {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `HeartbeatRequest`, versions 0-4.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -34,9 +30,7 @@ pub mod request {
                 value.group_instance_id =
                     reader.nullable_text("HeartbeatRequest.GroupInstanceId", flexible)?;
             }
-            if flexible {
-                reader.skip_tags("HeartbeatRequest")?;
-            }
+            reader.skip_tags_if(flexible, "HeartbeatRequest")?;
             Ok(value)
         }
 
@@ -52,31 +46,18 @@ pub mod request {
                     self.group_instance_id.as_ref(),
                 )?;
             } else if self.group_instance_id.is_some() {
-                return Err(EncodeError::NotInVersion {
-                    field: "HeartbeatRequest.GroupInstanceId",
-                    version,
-                });
+                return not_in_version("HeartbeatRequest.GroupInstanceId", version);
             }
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
 
-    impl Message for HeartbeatRequest {
-        const NAME: &'static str = "HeartbeatRequest";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 4;
-    }
+    impl_message!(HeartbeatRequest, 0..=4);
 }
 
 pub mod response {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `HeartbeatResponse`, versions 0-4.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -95,9 +76,7 @@ pub mod response {
                 value.throttle_time_ms = reader.i32("HeartbeatResponse.ThrottleTimeMs")?;
             }
             value.error_code = reader.i16("HeartbeatResponse.ErrorCode")?;
-            if flexible {
-                reader.skip_tags("HeartbeatResponse")?;
-            }
+            reader.skip_tags_if(flexible, "HeartbeatResponse")?;
             Ok(value)
         }
 
@@ -107,18 +86,12 @@ pub mod response {
                 writer.i32(self.throttle_time_ms);
             }
             writer.i16(self.error_code);
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
 
-    impl Message for HeartbeatResponse {
-        const NAME: &'static str = "HeartbeatResponse";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 4;
-    }
+    impl_message!(HeartbeatResponse, 0..=4);
 }
 
 impl crate::Request for HeartbeatRequest {

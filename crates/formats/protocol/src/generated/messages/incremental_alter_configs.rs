@@ -4,11 +4,7 @@ pub use request::{AlterConfigsResource, AlterableConfig, IncrementalAlterConfigs
 pub use response::{AlterConfigsResourceResponse, IncrementalAlterConfigsResponse};
 
 pub mod request {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `IncrementalAlterConfigsRequest`, versions 0-1.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -30,9 +26,7 @@ pub mod request {
                 version,
             )?;
             value.validate_only = reader.bool("IncrementalAlterConfigsRequest.ValidateOnly")?;
-            if flexible {
-                reader.skip_tags("IncrementalAlterConfigsRequest")?;
-            }
+            reader.skip_tags_if(flexible, "IncrementalAlterConfigsRequest")?;
             Ok(value)
         }
 
@@ -45,9 +39,7 @@ pub mod request {
                 version,
             )?;
             writer.bool(self.validate_only);
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -70,9 +62,7 @@ pub mod request {
             value.resource_type = reader.i8("AlterConfigsResource.ResourceType")?;
             value.resource_name = reader.text("AlterConfigsResource.ResourceName", flexible)?;
             value.configs = reader.structs("AlterConfigsResource.Configs", flexible, 4, version)?;
-            if flexible {
-                reader.skip_tags("AlterConfigsResource")?;
-            }
+            reader.skip_tags_if(flexible, "AlterConfigsResource")?;
             Ok(value)
         }
 
@@ -90,9 +80,7 @@ pub mod request {
                 &self.configs,
                 version,
             )?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -125,9 +113,7 @@ pub mod request {
             value.name = reader.text("AlterableConfig.Name", flexible)?;
             value.config_operation = reader.i8("AlterableConfig.ConfigOperation")?;
             value.value = reader.nullable_text("AlterableConfig.Value", flexible)?;
-            if flexible {
-                reader.skip_tags("AlterableConfig")?;
-            }
+            reader.skip_tags_if(flexible, "AlterableConfig")?;
             Ok(value)
         }
 
@@ -136,26 +122,16 @@ pub mod request {
             writer.text("AlterableConfig.Name", flexible, &self.name)?;
             writer.i8(self.config_operation);
             writer.nullable_text("AlterableConfig.Value", flexible, self.value.as_ref())?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
 
-    impl Message for IncrementalAlterConfigsRequest {
-        const NAME: &'static str = "IncrementalAlterConfigsRequest";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 1;
-    }
+    impl_message!(IncrementalAlterConfigsRequest, 0..=1);
 }
 
 pub mod response {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `IncrementalAlterConfigsResponse`, versions 0-1.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -178,9 +154,7 @@ pub mod response {
                 6,
                 version,
             )?;
-            if flexible {
-                reader.skip_tags("IncrementalAlterConfigsResponse")?;
-            }
+            reader.skip_tags_if(flexible, "IncrementalAlterConfigsResponse")?;
             Ok(value)
         }
 
@@ -193,9 +167,7 @@ pub mod response {
                 &self.responses,
                 version,
             )?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -234,9 +206,7 @@ pub mod response {
             value.resource_type = reader.i8("AlterConfigsResourceResponse.ResourceType")?;
             value.resource_name =
                 reader.text("AlterConfigsResourceResponse.ResourceName", flexible)?;
-            if flexible {
-                reader.skip_tags("AlterConfigsResourceResponse")?;
-            }
+            reader.skip_tags_if(flexible, "AlterConfigsResourceResponse")?;
             Ok(value)
         }
 
@@ -254,18 +224,12 @@ pub mod response {
                 flexible,
                 &self.resource_name,
             )?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
 
-    impl Message for IncrementalAlterConfigsResponse {
-        const NAME: &'static str = "IncrementalAlterConfigsResponse";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 1;
-    }
+    impl_message!(IncrementalAlterConfigsResponse, 0..=1);
 }
 
 impl crate::Request for IncrementalAlterConfigsRequest {

@@ -4,11 +4,7 @@ pub use request::InitProducerIdRequest;
 pub use response::InitProducerIdResponse;
 
 pub mod request {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `InitProducerIdRequest`, versions 0-6.
     #[derive(Clone, Debug, PartialEq)]
@@ -50,19 +46,13 @@ pub mod request {
                 reader.i32("InitProducerIdRequest.TransactionTimeoutMs")?;
             if version >= 3 {
                 value.producer_id = reader.i64("InitProducerIdRequest.ProducerId")?;
-            }
-            if version >= 3 {
                 value.producer_epoch = reader.i16("InitProducerIdRequest.ProducerEpoch")?;
             }
             if version >= 6 {
                 value.enable2_pc = reader.bool("InitProducerIdRequest.Enable2Pc")?;
-            }
-            if version >= 6 {
                 value.keep_prepared_txn = reader.bool("InitProducerIdRequest.KeepPreparedTxn")?;
             }
-            if flexible {
-                reader.skip_tags("InitProducerIdRequest")?;
-            }
+            reader.skip_tags_if(flexible, "InitProducerIdRequest")?;
             Ok(value)
         }
 
@@ -76,56 +66,30 @@ pub mod request {
             writer.i32(self.transaction_timeout_ms);
             if version >= 3 {
                 writer.i64(self.producer_id);
-            } else if self.producer_id != -1 {
-                return Err(EncodeError::NotInVersion {
-                    field: "InitProducerIdRequest.ProducerId",
-                    version,
-                });
-            }
-            if version >= 3 {
                 writer.i16(self.producer_epoch);
+            } else if self.producer_id != -1 {
+                return not_in_version("InitProducerIdRequest.ProducerId", version);
             } else if self.producer_epoch != -1 {
-                return Err(EncodeError::NotInVersion {
-                    field: "InitProducerIdRequest.ProducerEpoch",
-                    version,
-                });
+                return not_in_version("InitProducerIdRequest.ProducerEpoch", version);
             }
             if version >= 6 {
                 writer.bool(self.enable2_pc);
-            } else if self.enable2_pc {
-                return Err(EncodeError::NotInVersion {
-                    field: "InitProducerIdRequest.Enable2Pc",
-                    version,
-                });
-            }
-            if version >= 6 {
                 writer.bool(self.keep_prepared_txn);
+            } else if self.enable2_pc {
+                return not_in_version("InitProducerIdRequest.Enable2Pc", version);
             } else if self.keep_prepared_txn {
-                return Err(EncodeError::NotInVersion {
-                    field: "InitProducerIdRequest.KeepPreparedTxn",
-                    version,
-                });
+                return not_in_version("InitProducerIdRequest.KeepPreparedTxn", version);
             }
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
 
-    impl Message for InitProducerIdRequest {
-        const NAME: &'static str = "InitProducerIdRequest";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 6;
-    }
+    impl_message!(InitProducerIdRequest, 0..=6);
 }
 
 pub mod response {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `InitProducerIdResponse`, versions 0-6.
     #[derive(Clone, Debug, PartialEq)]
@@ -168,14 +132,10 @@ pub mod response {
             if version >= 6 {
                 value.ongoing_txn_producer_id =
                     reader.i64("InitProducerIdResponse.OngoingTxnProducerId")?;
-            }
-            if version >= 6 {
                 value.ongoing_txn_producer_epoch =
                     reader.i16("InitProducerIdResponse.OngoingTxnProducerEpoch")?;
             }
-            if flexible {
-                reader.skip_tags("InitProducerIdResponse")?;
-            }
+            reader.skip_tags_if(flexible, "InitProducerIdResponse")?;
             Ok(value)
         }
 
@@ -187,32 +147,18 @@ pub mod response {
             writer.i16(self.producer_epoch);
             if version >= 6 {
                 writer.i64(self.ongoing_txn_producer_id);
-            } else if self.ongoing_txn_producer_id != -1 {
-                return Err(EncodeError::NotInVersion {
-                    field: "InitProducerIdResponse.OngoingTxnProducerId",
-                    version,
-                });
-            }
-            if version >= 6 {
                 writer.i16(self.ongoing_txn_producer_epoch);
+            } else if self.ongoing_txn_producer_id != -1 {
+                return not_in_version("InitProducerIdResponse.OngoingTxnProducerId", version);
             } else if self.ongoing_txn_producer_epoch != -1 {
-                return Err(EncodeError::NotInVersion {
-                    field: "InitProducerIdResponse.OngoingTxnProducerEpoch",
-                    version,
-                });
+                return not_in_version("InitProducerIdResponse.OngoingTxnProducerEpoch", version);
             }
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
 
-    impl Message for InitProducerIdResponse {
-        const NAME: &'static str = "InitProducerIdResponse";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 6;
-    }
+    impl_message!(InitProducerIdResponse, 0..=6);
 }
 
 impl crate::Request for InitProducerIdRequest {

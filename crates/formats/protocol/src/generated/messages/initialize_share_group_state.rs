@@ -4,11 +4,7 @@ pub use request::{InitializeShareGroupStateRequest, InitializeStateData, Partiti
 pub use response::{InitializeShareGroupStateResponse, InitializeStateResult, PartitionResult};
 
 pub mod request {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `InitializeShareGroupStateRequest`, versions 0.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -41,7 +37,7 @@ pub mod request {
                 &self.topics,
                 version,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -73,7 +69,7 @@ pub mod request {
                 &self.partitions,
                 version,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -103,24 +99,16 @@ pub mod request {
             writer.i32(self.partition);
             writer.i32(self.state_epoch);
             writer.i64(self.start_offset);
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for InitializeShareGroupStateRequest {
-        const NAME: &'static str = "InitializeShareGroupStateRequest";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 0;
-    }
+    impl_message!(InitializeShareGroupStateRequest, 0..=0);
 }
 
 pub mod response {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `InitializeShareGroupStateResponse`, versions 0.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -149,7 +137,7 @@ pub mod response {
                 &self.results,
                 version,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -181,7 +169,7 @@ pub mod response {
                 &self.partitions,
                 version,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -215,16 +203,12 @@ pub mod response {
                 true,
                 self.error_message.as_ref(),
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for InitializeShareGroupStateResponse {
-        const NAME: &'static str = "InitializeShareGroupStateResponse";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 0;
-    }
+    impl_message!(InitializeShareGroupStateResponse, 0..=0);
 }
 
 impl crate::Request for InitializeShareGroupStateRequest {

@@ -4,11 +4,7 @@ pub use request::{JoinGroupRequest, JoinGroupRequestProtocol};
 pub use response::{JoinGroupResponse, JoinGroupResponseMember};
 
 pub mod request {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `JoinGroupRequest`, versions 0-9.
     #[derive(Clone, Debug, PartialEq)]
@@ -65,9 +61,7 @@ pub mod request {
             if version >= 8 {
                 value.reason = reader.nullable_text("JoinGroupRequest.Reason", flexible)?;
             }
-            if flexible {
-                reader.skip_tags("JoinGroupRequest")?;
-            }
+            reader.skip_tags_if(flexible, "JoinGroupRequest")?;
             Ok(value)
         }
 
@@ -86,10 +80,7 @@ pub mod request {
                     self.group_instance_id.as_ref(),
                 )?;
             } else if self.group_instance_id.is_some() {
-                return Err(EncodeError::NotInVersion {
-                    field: "JoinGroupRequest.GroupInstanceId",
-                    version,
-                });
+                return not_in_version("JoinGroupRequest.GroupInstanceId", version);
             }
             writer.text(
                 "JoinGroupRequest.ProtocolType",
@@ -105,9 +96,7 @@ pub mod request {
             if version >= 8 {
                 writer.nullable_text("JoinGroupRequest.Reason", flexible, self.reason.as_ref())?;
             }
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -127,9 +116,7 @@ pub mod request {
             let mut value = Self::default();
             value.name = reader.text("JoinGroupRequestProtocol.Name", flexible)?;
             value.metadata = reader.bytes("JoinGroupRequestProtocol.Metadata", flexible)?;
-            if flexible {
-                reader.skip_tags("JoinGroupRequestProtocol")?;
-            }
+            reader.skip_tags_if(flexible, "JoinGroupRequestProtocol")?;
             Ok(value)
         }
 
@@ -141,26 +128,16 @@ pub mod request {
                 flexible,
                 &self.metadata,
             )?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
 
-    impl Message for JoinGroupRequest {
-        const NAME: &'static str = "JoinGroupRequest";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 9;
-    }
+    impl_message!(JoinGroupRequest, 0..=9);
 }
 
 pub mod response {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `JoinGroupResponse`, versions 0-9.
     #[derive(Clone, Debug, PartialEq)]
@@ -225,9 +202,7 @@ pub mod response {
             }
             value.member_id = reader.text("JoinGroupResponse.MemberId", flexible)?;
             value.members = reader.structs("JoinGroupResponse.Members", flexible, 4, version)?;
-            if flexible {
-                reader.skip_tags("JoinGroupResponse")?;
-            }
+            reader.skip_tags_if(flexible, "JoinGroupResponse")?;
             Ok(value)
         }
 
@@ -266,10 +241,7 @@ pub mod response {
             if version >= 9 {
                 writer.bool(self.skip_assignment);
             } else if self.skip_assignment {
-                return Err(EncodeError::NotInVersion {
-                    field: "JoinGroupResponse.SkipAssignment",
-                    version,
-                });
+                return not_in_version("JoinGroupResponse.SkipAssignment", version);
             }
             writer.text("JoinGroupResponse.MemberId", flexible, &self.member_id)?;
             writer.structs(
@@ -278,9 +250,7 @@ pub mod response {
                 &self.members,
                 version,
             )?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -306,9 +276,7 @@ pub mod response {
                     reader.nullable_text("JoinGroupResponseMember.GroupInstanceId", flexible)?;
             }
             value.metadata = reader.bytes("JoinGroupResponseMember.Metadata", flexible)?;
-            if flexible {
-                reader.skip_tags("JoinGroupResponseMember")?;
-            }
+            reader.skip_tags_if(flexible, "JoinGroupResponseMember")?;
             Ok(value)
         }
 
@@ -327,18 +295,12 @@ pub mod response {
                 )?;
             }
             writer.bytes("JoinGroupResponseMember.Metadata", flexible, &self.metadata)?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
 
-    impl Message for JoinGroupResponse {
-        const NAME: &'static str = "JoinGroupResponse";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 9;
-    }
+    impl_message!(JoinGroupResponse, 0..=9);
 }
 
 impl crate::Request for JoinGroupRequest {

@@ -4,11 +4,7 @@ pub use request::{LeaveGroupRequest, MemberIdentity};
 pub use response::{LeaveGroupResponse, MemberResponse};
 
 pub mod request {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `LeaveGroupRequest`, versions 0-5.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -33,9 +29,7 @@ pub mod request {
                 value.members =
                     reader.structs("LeaveGroupRequest.Members", flexible, 3, version)?;
             }
-            if flexible {
-                reader.skip_tags("LeaveGroupRequest")?;
-            }
+            reader.skip_tags_if(flexible, "LeaveGroupRequest")?;
             Ok(value)
         }
 
@@ -45,10 +39,7 @@ pub mod request {
             if version <= 2 {
                 writer.text("LeaveGroupRequest.MemberId", flexible, &self.member_id)?;
             } else if !self.member_id.is_empty() {
-                return Err(EncodeError::NotInVersion {
-                    field: "LeaveGroupRequest.MemberId",
-                    version,
-                });
+                return not_in_version("LeaveGroupRequest.MemberId", version);
             }
             if version >= 3 {
                 writer.structs(
@@ -58,14 +49,9 @@ pub mod request {
                     version,
                 )?;
             } else if !self.members.is_empty() {
-                return Err(EncodeError::NotInVersion {
-                    field: "LeaveGroupRequest.Members",
-                    version,
-                });
+                return not_in_version("LeaveGroupRequest.Members", version);
             }
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -91,9 +77,7 @@ pub mod request {
             if version >= 5 {
                 value.reason = reader.nullable_text("MemberIdentity.Reason", flexible)?;
             }
-            if flexible {
-                reader.skip_tags("MemberIdentity")?;
-            }
+            reader.skip_tags_if(flexible, "MemberIdentity")?;
             Ok(value)
         }
 
@@ -108,26 +92,16 @@ pub mod request {
             if version >= 5 {
                 writer.nullable_text("MemberIdentity.Reason", flexible, self.reason.as_ref())?;
             }
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
 
-    impl Message for LeaveGroupRequest {
-        const NAME: &'static str = "LeaveGroupRequest";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 5;
-    }
+    impl_message!(LeaveGroupRequest, 0..=5);
 }
 
 pub mod response {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `LeaveGroupResponse`, versions 0-5.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -152,9 +126,7 @@ pub mod response {
                 value.members =
                     reader.structs("LeaveGroupResponse.Members", flexible, 5, version)?;
             }
-            if flexible {
-                reader.skip_tags("LeaveGroupResponse")?;
-            }
+            reader.skip_tags_if(flexible, "LeaveGroupResponse")?;
             Ok(value)
         }
 
@@ -172,14 +144,9 @@ pub mod response {
                     version,
                 )?;
             } else if !self.members.is_empty() {
-                return Err(EncodeError::NotInVersion {
-                    field: "LeaveGroupResponse.Members",
-                    version,
-                });
+                return not_in_version("LeaveGroupResponse.Members", version);
             }
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -213,9 +180,7 @@ pub mod response {
             value.group_instance_id =
                 reader.nullable_text("MemberResponse.GroupInstanceId", flexible)?;
             value.error_code = reader.i16("MemberResponse.ErrorCode")?;
-            if flexible {
-                reader.skip_tags("MemberResponse")?;
-            }
+            reader.skip_tags_if(flexible, "MemberResponse")?;
             Ok(value)
         }
 
@@ -228,18 +193,12 @@ pub mod response {
                 self.group_instance_id.as_ref(),
             )?;
             writer.i16(self.error_code);
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
 
-    impl Message for LeaveGroupResponse {
-        const NAME: &'static str = "LeaveGroupResponse";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 5;
-    }
+    impl_message!(LeaveGroupResponse, 0..=5);
 }
 
 impl crate::Request for LeaveGroupRequest {

@@ -4,11 +4,7 @@ pub use request::ListConfigResourcesRequest;
 pub use response::{ConfigResource, ListConfigResourcesResponse};
 
 pub mod request {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `ListConfigResourcesRequest`, versions 0-1.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -36,29 +32,18 @@ pub mod request {
                     &self.resource_types,
                 )?;
             } else if !self.resource_types.is_empty() {
-                return Err(EncodeError::NotInVersion {
-                    field: "ListConfigResourcesRequest.ResourceTypes",
-                    version,
-                });
+                return not_in_version("ListConfigResourcesRequest.ResourceTypes", version);
             }
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for ListConfigResourcesRequest {
-        const NAME: &'static str = "ListConfigResourcesRequest";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 1;
-    }
+    impl_message!(ListConfigResourcesRequest, 0..=1);
 }
 
 pub mod response {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `ListConfigResourcesResponse`, versions 0-1.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -95,7 +80,7 @@ pub mod response {
                 &self.config_resources,
                 version,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -134,16 +119,12 @@ pub mod response {
             if version >= 1 {
                 writer.i8(self.resource_type);
             }
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for ListConfigResourcesResponse {
-        const NAME: &'static str = "ListConfigResourcesResponse";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 1;
-    }
+    impl_message!(ListConfigResourcesResponse, 0..=1);
 }
 
 impl crate::Request for ListConfigResourcesRequest {

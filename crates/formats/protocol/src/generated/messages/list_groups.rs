@@ -4,11 +4,7 @@ pub use request::ListGroupsRequest;
 pub use response::{ListGroupsResponse, ListedGroup};
 
 pub mod request {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `ListGroupsRequest`, versions 0-5.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -29,9 +25,7 @@ pub mod request {
             if version >= 5 {
                 value.types_filter = reader.values("ListGroupsRequest.TypesFilter", flexible)?;
             }
-            if flexible {
-                reader.skip_tags("ListGroupsRequest")?;
-            }
+            reader.skip_tags_if(flexible, "ListGroupsRequest")?;
             Ok(value)
         }
 
@@ -44,10 +38,7 @@ pub mod request {
                     &self.states_filter,
                 )?;
             } else if !self.states_filter.is_empty() {
-                return Err(EncodeError::NotInVersion {
-                    field: "ListGroupsRequest.StatesFilter",
-                    version,
-                });
+                return not_in_version("ListGroupsRequest.StatesFilter", version);
             }
             if version >= 5 {
                 writer.values(
@@ -56,31 +47,18 @@ pub mod request {
                     &self.types_filter,
                 )?;
             } else if !self.types_filter.is_empty() {
-                return Err(EncodeError::NotInVersion {
-                    field: "ListGroupsRequest.TypesFilter",
-                    version,
-                });
+                return not_in_version("ListGroupsRequest.TypesFilter", version);
             }
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
 
-    impl Message for ListGroupsRequest {
-        const NAME: &'static str = "ListGroupsRequest";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 5;
-    }
+    impl_message!(ListGroupsRequest, 0..=5);
 }
 
 pub mod response {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `ListGroupsResponse`, versions 0-5.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -102,9 +80,7 @@ pub mod response {
             }
             value.error_code = reader.i16("ListGroupsResponse.ErrorCode")?;
             value.groups = reader.structs("ListGroupsResponse.Groups", flexible, 3, version)?;
-            if flexible {
-                reader.skip_tags("ListGroupsResponse")?;
-            }
+            reader.skip_tags_if(flexible, "ListGroupsResponse")?;
             Ok(value)
         }
 
@@ -115,9 +91,7 @@ pub mod response {
             }
             writer.i16(self.error_code);
             writer.structs("ListGroupsResponse.Groups", flexible, &self.groups, version)?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -147,9 +121,7 @@ pub mod response {
             if version >= 5 {
                 value.group_type = reader.text("ListedGroup.GroupType", flexible)?;
             }
-            if flexible {
-                reader.skip_tags("ListedGroup")?;
-            }
+            reader.skip_tags_if(flexible, "ListedGroup")?;
             Ok(value)
         }
 
@@ -163,18 +135,12 @@ pub mod response {
             if version >= 5 {
                 writer.text("ListedGroup.GroupType", flexible, &self.group_type)?;
             }
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
 
-    impl Message for ListGroupsResponse {
-        const NAME: &'static str = "ListGroupsResponse";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 5;
-    }
+    impl_message!(ListGroupsResponse, 0..=5);
 }
 
 impl crate::Request for ListGroupsRequest {

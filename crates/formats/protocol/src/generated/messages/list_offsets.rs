@@ -4,11 +4,7 @@ pub use request::{ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic};
 pub use response::{ListOffsetsPartitionResponse, ListOffsetsResponse, ListOffsetsTopicResponse};
 
 pub mod request {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `ListOffsetsRequest`, versions 1-11.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -35,9 +31,7 @@ pub mod request {
             if version >= 10 {
                 value.timeout_ms = reader.i32("ListOffsetsRequest.TimeoutMs")?;
             }
-            if flexible {
-                reader.skip_tags("ListOffsetsRequest")?;
-            }
+            reader.skip_tags_if(flexible, "ListOffsetsRequest")?;
             Ok(value)
         }
 
@@ -47,18 +41,13 @@ pub mod request {
             if version >= 2 {
                 writer.i8(self.isolation_level);
             } else if self.isolation_level != 0 {
-                return Err(EncodeError::NotInVersion {
-                    field: "ListOffsetsRequest.IsolationLevel",
-                    version,
-                });
+                return not_in_version("ListOffsetsRequest.IsolationLevel", version);
             }
             writer.structs("ListOffsetsRequest.Topics", flexible, &self.topics, version)?;
             if version >= 10 {
                 writer.i32(self.timeout_ms);
             }
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -79,9 +68,7 @@ pub mod request {
             value.name = reader.text("ListOffsetsTopic.Name", flexible)?;
             value.partitions =
                 reader.structs("ListOffsetsTopic.Partitions", flexible, 12, version)?;
-            if flexible {
-                reader.skip_tags("ListOffsetsTopic")?;
-            }
+            reader.skip_tags_if(flexible, "ListOffsetsTopic")?;
             Ok(value)
         }
 
@@ -94,9 +81,7 @@ pub mod request {
                 &self.partitions,
                 version,
             )?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -132,9 +117,7 @@ pub mod request {
                     reader.i32("ListOffsetsPartition.CurrentLeaderEpoch")?;
             }
             value.timestamp = reader.i64("ListOffsetsPartition.Timestamp")?;
-            if flexible {
-                reader.skip_tags("ListOffsetsPartition")?;
-            }
+            reader.skip_tags_if(flexible, "ListOffsetsPartition")?;
             Ok(value)
         }
 
@@ -145,26 +128,16 @@ pub mod request {
                 writer.i32(self.current_leader_epoch);
             }
             writer.i64(self.timestamp);
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
 
-    impl Message for ListOffsetsRequest {
-        const NAME: &'static str = "ListOffsetsRequest";
-        const LOWEST_VERSION: i16 = 1;
-        const HIGHEST_VERSION: i16 = 11;
-    }
+    impl_message!(ListOffsetsRequest, 1..=11);
 }
 
 pub mod response {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `ListOffsetsResponse`, versions 1-11.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -183,9 +156,7 @@ pub mod response {
                 value.throttle_time_ms = reader.i32("ListOffsetsResponse.ThrottleTimeMs")?;
             }
             value.topics = reader.structs("ListOffsetsResponse.Topics", flexible, 3, version)?;
-            if flexible {
-                reader.skip_tags("ListOffsetsResponse")?;
-            }
+            reader.skip_tags_if(flexible, "ListOffsetsResponse")?;
             Ok(value)
         }
 
@@ -200,9 +171,7 @@ pub mod response {
                 &self.topics,
                 version,
             )?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -223,9 +192,7 @@ pub mod response {
             value.name = reader.text("ListOffsetsTopicResponse.Name", flexible)?;
             value.partitions =
                 reader.structs("ListOffsetsTopicResponse.Partitions", flexible, 22, version)?;
-            if flexible {
-                reader.skip_tags("ListOffsetsTopicResponse")?;
-            }
+            reader.skip_tags_if(flexible, "ListOffsetsTopicResponse")?;
             Ok(value)
         }
 
@@ -238,9 +205,7 @@ pub mod response {
                 &self.partitions,
                 version,
             )?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -283,9 +248,7 @@ pub mod response {
             if version >= 4 {
                 value.leader_epoch = reader.i32("ListOffsetsPartitionResponse.LeaderEpoch")?;
             }
-            if flexible {
-                reader.skip_tags("ListOffsetsPartitionResponse")?;
-            }
+            reader.skip_tags_if(flexible, "ListOffsetsPartitionResponse")?;
             Ok(value)
         }
 
@@ -298,23 +261,14 @@ pub mod response {
             if version >= 4 {
                 writer.i32(self.leader_epoch);
             } else if self.leader_epoch != -1 {
-                return Err(EncodeError::NotInVersion {
-                    field: "ListOffsetsPartitionResponse.LeaderEpoch",
-                    version,
-                });
+                return not_in_version("ListOffsetsPartitionResponse.LeaderEpoch", version);
             }
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
 
-    impl Message for ListOffsetsResponse {
-        const NAME: &'static str = "ListOffsetsResponse";
-        const LOWEST_VERSION: i16 = 1;
-        const HIGHEST_VERSION: i16 = 11;
-    }
+    impl_message!(ListOffsetsResponse, 1..=11);
 }
 
 impl crate::Request for ListOffsetsRequest {

@@ -6,11 +6,7 @@ pub use response::{
 };
 
 pub mod request {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `ListPartitionReassignmentsRequest`, versions 0.
     #[derive(Clone, Debug, PartialEq)]
@@ -52,7 +48,7 @@ pub mod request {
                 self.topics.as_ref(),
                 version,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -83,24 +79,16 @@ pub mod request {
                 true,
                 &self.partition_indexes,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for ListPartitionReassignmentsRequest {
-        const NAME: &'static str = "ListPartitionReassignmentsRequest";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 0;
-    }
+    impl_message!(ListPartitionReassignmentsRequest, 0..=0);
 }
 
 pub mod response {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `ListPartitionReassignmentsResponse`, versions 0.
     #[derive(Clone, Debug, PartialEq)]
@@ -158,7 +146,7 @@ pub mod response {
                 &self.topics,
                 version,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -190,7 +178,7 @@ pub mod response {
                 &self.partitions,
                 version,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -238,16 +226,12 @@ pub mod response {
                 true,
                 &self.removing_replicas,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for ListPartitionReassignmentsResponse {
-        const NAME: &'static str = "ListPartitionReassignmentsResponse";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 0;
-    }
+    impl_message!(ListPartitionReassignmentsResponse, 0..=0);
 }
 
 impl crate::Request for ListPartitionReassignmentsRequest {

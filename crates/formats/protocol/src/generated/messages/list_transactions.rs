@@ -4,11 +4,7 @@ pub use request::ListTransactionsRequest;
 pub use response::{ListTransactionsResponse, TransactionState};
 
 pub mod request {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `ListTransactionsRequest`, versions 0-2.
     #[derive(Clone, Debug, PartialEq)]
@@ -65,10 +61,7 @@ pub mod request {
             if version >= 1 {
                 writer.i64(self.duration_filter);
             } else if self.duration_filter != -1 {
-                return Err(EncodeError::NotInVersion {
-                    field: "ListTransactionsRequest.DurationFilter",
-                    version,
-                });
+                return not_in_version("ListTransactionsRequest.DurationFilter", version);
             }
             if version >= 2 {
                 writer.nullable_text(
@@ -77,29 +70,18 @@ pub mod request {
                     self.transactional_id_pattern.as_ref(),
                 )?;
             } else if self.transactional_id_pattern.is_some() {
-                return Err(EncodeError::NotInVersion {
-                    field: "ListTransactionsRequest.TransactionalIdPattern",
-                    version,
-                });
+                return not_in_version("ListTransactionsRequest.TransactionalIdPattern", version);
             }
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for ListTransactionsRequest {
-        const NAME: &'static str = "ListTransactionsRequest";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 2;
-    }
+    impl_message!(ListTransactionsRequest, 0..=2);
 }
 
 pub mod response {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `ListTransactionsResponse`, versions 0-2.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -145,7 +127,7 @@ pub mod response {
                 &self.transaction_states,
                 version,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -183,16 +165,12 @@ pub mod response {
                 true,
                 &self.transaction_state,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for ListTransactionsResponse {
-        const NAME: &'static str = "ListTransactionsResponse";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 2;
-    }
+    impl_message!(ListTransactionsResponse, 0..=2);
 }
 
 impl crate::Request for ListTransactionsRequest {

@@ -6,11 +6,7 @@ pub use response::{
 };
 
 pub mod request {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `MetadataRequest`, versions 0-13.
     #[derive(Clone, Debug, PartialEq)]
@@ -57,9 +53,7 @@ pub mod request {
                 value.include_topic_authorized_operations =
                     reader.bool("MetadataRequest.IncludeTopicAuthorizedOperations")?;
             }
-            if flexible {
-                reader.skip_tags("MetadataRequest")?;
-            }
+            reader.skip_tags_if(flexible, "MetadataRequest")?;
             Ok(value)
         }
 
@@ -83,30 +77,22 @@ pub mod request {
             if version >= 4 {
                 writer.bool(self.allow_auto_topic_creation);
             } else if !self.allow_auto_topic_creation {
-                return Err(EncodeError::NotInVersion {
-                    field: "MetadataRequest.AllowAutoTopicCreation",
-                    version,
-                });
+                return not_in_version("MetadataRequest.AllowAutoTopicCreation", version);
             }
             if (8..=10).contains(&version) {
                 writer.bool(self.include_cluster_authorized_operations);
             } else if self.include_cluster_authorized_operations {
-                return Err(EncodeError::NotInVersion {
-                    field: "MetadataRequest.IncludeClusterAuthorizedOperations",
+                return not_in_version(
+                    "MetadataRequest.IncludeClusterAuthorizedOperations",
                     version,
-                });
+                );
             }
             if version >= 8 {
                 writer.bool(self.include_topic_authorized_operations);
             } else if self.include_topic_authorized_operations {
-                return Err(EncodeError::NotInVersion {
-                    field: "MetadataRequest.IncludeTopicAuthorizedOperations",
-                    version,
-                });
+                return not_in_version("MetadataRequest.IncludeTopicAuthorizedOperations", version);
             }
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -141,9 +127,7 @@ pub mod request {
             } else {
                 Some(reader.text("MetadataRequestTopic.Name", flexible)?)
             };
-            if flexible {
-                reader.skip_tags("MetadataRequestTopic")?;
-            }
+            reader.skip_tags_if(flexible, "MetadataRequestTopic")?;
             Ok(value)
         }
 
@@ -161,26 +145,16 @@ pub mod request {
                     required("MetadataRequestTopic.Name", version, self.name.as_ref())?,
                 )?;
             }
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
 
-    impl Message for MetadataRequest {
-        const NAME: &'static str = "MetadataRequest";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 13;
-    }
+    impl_message!(MetadataRequest, 0..=13);
 }
 
 pub mod response {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `MetadataResponse`, versions 0-13.
     #[derive(Clone, Debug, PartialEq)]
@@ -237,9 +211,7 @@ pub mod response {
             if version >= 13 {
                 value.error_code = reader.i16("MetadataResponse.ErrorCode")?;
             }
-            if flexible {
-                reader.skip_tags("MetadataResponse")?;
-            }
+            reader.skip_tags_if(flexible, "MetadataResponse")?;
             Ok(value)
         }
 
@@ -263,17 +235,12 @@ pub mod response {
             if (8..=10).contains(&version) {
                 writer.i32(self.cluster_authorized_operations);
             } else if self.cluster_authorized_operations != i32::MIN {
-                return Err(EncodeError::NotInVersion {
-                    field: "MetadataResponse.ClusterAuthorizedOperations",
-                    version,
-                });
+                return not_in_version("MetadataResponse.ClusterAuthorizedOperations", version);
             }
             if version >= 13 {
                 writer.i16(self.error_code);
             }
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -301,9 +268,7 @@ pub mod response {
             if version >= 1 {
                 value.rack = reader.nullable_text("MetadataResponseBroker.Rack", flexible)?;
             }
-            if flexible {
-                reader.skip_tags("MetadataResponseBroker")?;
-            }
+            reader.skip_tags_if(flexible, "MetadataResponseBroker")?;
             Ok(value)
         }
 
@@ -319,9 +284,7 @@ pub mod response {
                     self.rack.as_ref(),
                 )?;
             }
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -378,9 +341,7 @@ pub mod response {
                 value.topic_authorized_operations =
                     reader.i32("MetadataResponseTopic.TopicAuthorizedOperations")?;
             }
-            if flexible {
-                reader.skip_tags("MetadataResponseTopic")?;
-            }
+            reader.skip_tags_if(flexible, "MetadataResponseTopic")?;
             Ok(value)
         }
 
@@ -411,14 +372,9 @@ pub mod response {
             if version >= 8 {
                 writer.i32(self.topic_authorized_operations);
             } else if self.topic_authorized_operations != i32::MIN {
-                return Err(EncodeError::NotInVersion {
-                    field: "MetadataResponseTopic.TopicAuthorizedOperations",
-                    version,
-                });
+                return not_in_version("MetadataResponseTopic.TopicAuthorizedOperations", version);
             }
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -473,9 +429,7 @@ pub mod response {
                 value.offline_replicas =
                     reader.values("MetadataResponsePartition.OfflineReplicas", flexible)?;
             }
-            if flexible {
-                reader.skip_tags("MetadataResponsePartition")?;
-            }
+            reader.skip_tags_if(flexible, "MetadataResponsePartition")?;
             Ok(value)
         }
 
@@ -504,18 +458,12 @@ pub mod response {
                     &self.offline_replicas,
                 )?;
             }
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
 
-    impl Message for MetadataResponse {
-        const NAME: &'static str = "MetadataResponse";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 13;
-    }
+    impl_message!(MetadataResponse, 0..=13);
 }
 
 impl crate::Request for MetadataRequest {

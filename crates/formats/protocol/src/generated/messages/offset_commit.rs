@@ -6,11 +6,7 @@ pub use response::{
 };
 
 pub mod request {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `OffsetCommitRequest`, versions 2-10.
     #[derive(Clone, Debug, PartialEq)]
@@ -58,9 +54,7 @@ pub mod request {
                 value.retention_time_ms = reader.i64("OffsetCommitRequest.RetentionTimeMs")?;
             }
             value.topics = reader.structs("OffsetCommitRequest.Topics", flexible, 3, version)?;
-            if flexible {
-                reader.skip_tags("OffsetCommitRequest")?;
-            }
+            reader.skip_tags_if(flexible, "OffsetCommitRequest")?;
             Ok(value)
         }
 
@@ -76,10 +70,7 @@ pub mod request {
                     self.group_instance_id.as_ref(),
                 )?;
             } else if self.group_instance_id.is_some() {
-                return Err(EncodeError::NotInVersion {
-                    field: "OffsetCommitRequest.GroupInstanceId",
-                    version,
-                });
+                return not_in_version("OffsetCommitRequest.GroupInstanceId", version);
             }
             if version <= 4 {
                 writer.i64(self.retention_time_ms);
@@ -90,9 +81,7 @@ pub mod request {
                 &self.topics,
                 version,
             )?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -120,9 +109,7 @@ pub mod request {
             }
             value.partitions =
                 reader.structs("OffsetCommitRequestTopic.Partitions", flexible, 14, version)?;
-            if flexible {
-                reader.skip_tags("OffsetCommitRequestTopic")?;
-            }
+            reader.skip_tags_if(flexible, "OffsetCommitRequestTopic")?;
             Ok(value)
         }
 
@@ -140,9 +127,7 @@ pub mod request {
                 &self.partitions,
                 version,
             )?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -183,9 +168,7 @@ pub mod request {
             }
             value.committed_metadata =
                 reader.nullable_text("OffsetCommitRequestPartition.CommittedMetadata", flexible)?;
-            if flexible {
-                reader.skip_tags("OffsetCommitRequestPartition")?;
-            }
+            reader.skip_tags_if(flexible, "OffsetCommitRequestPartition")?;
             Ok(value)
         }
 
@@ -201,26 +184,16 @@ pub mod request {
                 flexible,
                 self.committed_metadata.as_ref(),
             )?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
 
-    impl Message for OffsetCommitRequest {
-        const NAME: &'static str = "OffsetCommitRequest";
-        const LOWEST_VERSION: i16 = 2;
-        const HIGHEST_VERSION: i16 = 10;
-    }
+    impl_message!(OffsetCommitRequest, 2..=10);
 }
 
 pub mod response {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `OffsetCommitResponse`, versions 2-10.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -239,9 +212,7 @@ pub mod response {
                 value.throttle_time_ms = reader.i32("OffsetCommitResponse.ThrottleTimeMs")?;
             }
             value.topics = reader.structs("OffsetCommitResponse.Topics", flexible, 3, version)?;
-            if flexible {
-                reader.skip_tags("OffsetCommitResponse")?;
-            }
+            reader.skip_tags_if(flexible, "OffsetCommitResponse")?;
             Ok(value)
         }
 
@@ -256,9 +227,7 @@ pub mod response {
                 &self.topics,
                 version,
             )?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -286,9 +255,7 @@ pub mod response {
             }
             value.partitions =
                 reader.structs("OffsetCommitResponseTopic.Partitions", flexible, 6, version)?;
-            if flexible {
-                reader.skip_tags("OffsetCommitResponseTopic")?;
-            }
+            reader.skip_tags_if(flexible, "OffsetCommitResponseTopic")?;
             Ok(value)
         }
 
@@ -306,9 +273,7 @@ pub mod response {
                 &self.partitions,
                 version,
             )?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -328,9 +293,7 @@ pub mod response {
             let mut value = Self::default();
             value.partition_index = reader.i32("OffsetCommitResponsePartition.PartitionIndex")?;
             value.error_code = reader.i16("OffsetCommitResponsePartition.ErrorCode")?;
-            if flexible {
-                reader.skip_tags("OffsetCommitResponsePartition")?;
-            }
+            reader.skip_tags_if(flexible, "OffsetCommitResponsePartition")?;
             Ok(value)
         }
 
@@ -338,18 +301,12 @@ pub mod response {
             let flexible = version >= 8;
             writer.i32(self.partition_index);
             writer.i16(self.error_code);
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
 
-    impl Message for OffsetCommitResponse {
-        const NAME: &'static str = "OffsetCommitResponse";
-        const LOWEST_VERSION: i16 = 2;
-        const HIGHEST_VERSION: i16 = 10;
-    }
+    impl_message!(OffsetCommitResponse, 2..=10);
 }
 
 impl crate::Request for OffsetCommitRequest {

@@ -6,11 +6,7 @@ pub use response::{
 };
 
 pub mod request {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `OffsetDeleteRequest`, versions 0.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -86,19 +82,11 @@ pub mod request {
         }
     }
 
-    impl Message for OffsetDeleteRequest {
-        const NAME: &'static str = "OffsetDeleteRequest";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 0;
-    }
+    impl_message!(OffsetDeleteRequest, 0..=0);
 }
 
 pub mod response {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `OffsetDeleteResponse`, versions 0.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -182,11 +170,7 @@ pub mod response {
         }
     }
 
-    impl Message for OffsetDeleteResponse {
-        const NAME: &'static str = "OffsetDeleteResponse";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 0;
-    }
+    impl_message!(OffsetDeleteResponse, 0..=0);
 }
 
 impl crate::Request for OffsetDeleteRequest {

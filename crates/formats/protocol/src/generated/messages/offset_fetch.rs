@@ -9,11 +9,7 @@ pub use response::{
 };
 
 pub mod request {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `OffsetFetchRequest`, versions 1-10.
     #[derive(Clone, Debug, PartialEq)]
@@ -45,8 +41,6 @@ pub mod request {
             let mut value = Self::default();
             if version <= 7 {
                 value.group_id = reader.text("OffsetFetchRequest.GroupId", flexible)?;
-            }
-            if version <= 7 {
                 value.topics = if version >= 2 {
                     reader.nullable_structs("OffsetFetchRequest.Topics", flexible, 3, version)?
                 } else {
@@ -59,9 +53,7 @@ pub mod request {
             if version >= 7 {
                 value.require_stable = reader.bool("OffsetFetchRequest.RequireStable")?;
             }
-            if flexible {
-                reader.skip_tags("OffsetFetchRequest")?;
-            }
+            reader.skip_tags_if(flexible, "OffsetFetchRequest")?;
             Ok(value)
         }
 
@@ -69,13 +61,6 @@ pub mod request {
             let flexible = version >= 6;
             if version <= 7 {
                 writer.text("OffsetFetchRequest.GroupId", flexible, &self.group_id)?;
-            } else if !self.group_id.is_empty() {
-                return Err(EncodeError::NotInVersion {
-                    field: "OffsetFetchRequest.GroupId",
-                    version,
-                });
-            }
-            if version <= 7 {
                 if version >= 2 {
                     writer.nullable_structs(
                         "OffsetFetchRequest.Topics",
@@ -91,31 +76,22 @@ pub mod request {
                         version,
                     )?;
                 }
+            } else if !self.group_id.is_empty() {
+                return not_in_version("OffsetFetchRequest.GroupId", version);
             } else if self.topics.as_ref().is_none_or(|value| !value.is_empty()) {
-                return Err(EncodeError::NotInVersion {
-                    field: "OffsetFetchRequest.Topics",
-                    version,
-                });
+                return not_in_version("OffsetFetchRequest.Topics", version);
             }
             if version >= 8 {
                 writer.structs("OffsetFetchRequest.Groups", flexible, &self.groups, version)?;
             } else if !self.groups.is_empty() {
-                return Err(EncodeError::NotInVersion {
-                    field: "OffsetFetchRequest.Groups",
-                    version,
-                });
+                return not_in_version("OffsetFetchRequest.Groups", version);
             }
             if version >= 7 {
                 writer.bool(self.require_stable);
             } else if self.require_stable {
-                return Err(EncodeError::NotInVersion {
-                    field: "OffsetFetchRequest.RequireStable",
-                    version,
-                });
+                return not_in_version("OffsetFetchRequest.RequireStable", version);
             }
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -136,9 +112,7 @@ pub mod request {
             value.name = reader.text("OffsetFetchRequestTopic.Name", flexible)?;
             value.partition_indexes =
                 reader.values("OffsetFetchRequestTopic.PartitionIndexes", flexible)?;
-            if flexible {
-                reader.skip_tags("OffsetFetchRequestTopic")?;
-            }
+            reader.skip_tags_if(flexible, "OffsetFetchRequestTopic")?;
             Ok(value)
         }
 
@@ -150,9 +124,7 @@ pub mod request {
                 flexible,
                 &self.partition_indexes,
             )?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -187,8 +159,6 @@ pub mod request {
             value.group_id = reader.text("OffsetFetchRequestGroup.GroupId", true)?;
             if version >= 9 {
                 value.member_id = reader.nullable_text("OffsetFetchRequestGroup.MemberId", true)?;
-            }
-            if version >= 9 {
                 value.member_epoch = reader.i32("OffsetFetchRequestGroup.MemberEpoch")?;
             }
             value.topics =
@@ -205,8 +175,6 @@ pub mod request {
                     true,
                     self.member_id.as_ref(),
                 )?;
-            }
-            if version >= 9 {
                 writer.i32(self.member_epoch);
             }
             writer.nullable_structs(
@@ -215,7 +183,7 @@ pub mod request {
                 self.topics.as_ref(),
                 version,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -258,24 +226,16 @@ pub mod request {
                 true,
                 &self.partition_indexes,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for OffsetFetchRequest {
-        const NAME: &'static str = "OffsetFetchRequest";
-        const LOWEST_VERSION: i16 = 1;
-        const HIGHEST_VERSION: i16 = 10;
-    }
+    impl_message!(OffsetFetchRequest, 1..=10);
 }
 
 pub mod response {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `OffsetFetchResponse`, versions 1-10.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -308,9 +268,7 @@ pub mod response {
                 value.groups =
                     reader.structs("OffsetFetchResponse.Groups", flexible, 5, version)?;
             }
-            if flexible {
-                reader.skip_tags("OffsetFetchResponse")?;
-            }
+            reader.skip_tags_if(flexible, "OffsetFetchResponse")?;
             Ok(value)
         }
 
@@ -327,10 +285,7 @@ pub mod response {
                     version,
                 )?;
             } else if !self.topics.is_empty() {
-                return Err(EncodeError::NotInVersion {
-                    field: "OffsetFetchResponse.Topics",
-                    version,
-                });
+                return not_in_version("OffsetFetchResponse.Topics", version);
             }
             if (2..=7).contains(&version) {
                 writer.i16(self.error_code);
@@ -343,14 +298,9 @@ pub mod response {
                     version,
                 )?;
             } else if !self.groups.is_empty() {
-                return Err(EncodeError::NotInVersion {
-                    field: "OffsetFetchResponse.Groups",
-                    version,
-                });
+                return not_in_version("OffsetFetchResponse.Groups", version);
             }
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -371,9 +321,7 @@ pub mod response {
             value.name = reader.text("OffsetFetchResponseTopic.Name", flexible)?;
             value.partitions =
                 reader.structs("OffsetFetchResponseTopic.Partitions", flexible, 16, version)?;
-            if flexible {
-                reader.skip_tags("OffsetFetchResponseTopic")?;
-            }
+            reader.skip_tags_if(flexible, "OffsetFetchResponseTopic")?;
             Ok(value)
         }
 
@@ -386,9 +334,7 @@ pub mod response {
                 &self.partitions,
                 version,
             )?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -433,9 +379,7 @@ pub mod response {
             value.metadata =
                 reader.nullable_text("OffsetFetchResponsePartition.Metadata", flexible)?;
             value.error_code = reader.i16("OffsetFetchResponsePartition.ErrorCode")?;
-            if flexible {
-                reader.skip_tags("OffsetFetchResponsePartition")?;
-            }
+            reader.skip_tags_if(flexible, "OffsetFetchResponsePartition")?;
             Ok(value)
         }
 
@@ -452,9 +396,7 @@ pub mod response {
                 self.metadata.as_ref(),
             )?;
             writer.i16(self.error_code);
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -489,7 +431,7 @@ pub mod response {
                 version,
             )?;
             writer.i16(self.error_code);
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -533,7 +475,7 @@ pub mod response {
                 &self.partitions,
                 version,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -589,16 +531,12 @@ pub mod response {
                 self.metadata.as_ref(),
             )?;
             writer.i16(self.error_code);
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for OffsetFetchResponse {
-        const NAME: &'static str = "OffsetFetchResponse";
-        const LOWEST_VERSION: i16 = 1;
-        const HIGHEST_VERSION: i16 = 10;
-    }
+    impl_message!(OffsetFetchResponse, 1..=10);
 }
 
 impl crate::Request for OffsetFetchRequest {

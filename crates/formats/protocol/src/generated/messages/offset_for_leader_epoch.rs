@@ -4,11 +4,7 @@ pub use request::{OffsetForLeaderEpochRequest, OffsetForLeaderPartition, OffsetF
 pub use response::{EpochEndOffset, OffsetForLeaderEpochResponse, OffsetForLeaderTopicResult};
 
 pub mod request {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `OffsetForLeaderEpochRequest`, versions 2-4.
     #[derive(Clone, Debug, PartialEq)]
@@ -37,9 +33,7 @@ pub mod request {
             }
             value.topics =
                 reader.structs("OffsetForLeaderEpochRequest.Topics", flexible, 3, version)?;
-            if flexible {
-                reader.skip_tags("OffsetForLeaderEpochRequest")?;
-            }
+            reader.skip_tags_if(flexible, "OffsetForLeaderEpochRequest")?;
             Ok(value)
         }
 
@@ -54,9 +48,7 @@ pub mod request {
                 &self.topics,
                 version,
             )?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -77,9 +69,7 @@ pub mod request {
             value.topic = reader.text("OffsetForLeaderTopic.Topic", flexible)?;
             value.partitions =
                 reader.structs("OffsetForLeaderTopic.Partitions", flexible, 12, version)?;
-            if flexible {
-                reader.skip_tags("OffsetForLeaderTopic")?;
-            }
+            reader.skip_tags_if(flexible, "OffsetForLeaderTopic")?;
             Ok(value)
         }
 
@@ -92,9 +82,7 @@ pub mod request {
                 &self.partitions,
                 version,
             )?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -128,9 +116,7 @@ pub mod request {
             value.current_leader_epoch =
                 reader.i32("OffsetForLeaderPartition.CurrentLeaderEpoch")?;
             value.leader_epoch = reader.i32("OffsetForLeaderPartition.LeaderEpoch")?;
-            if flexible {
-                reader.skip_tags("OffsetForLeaderPartition")?;
-            }
+            reader.skip_tags_if(flexible, "OffsetForLeaderPartition")?;
             Ok(value)
         }
 
@@ -139,26 +125,16 @@ pub mod request {
             writer.i32(self.partition);
             writer.i32(self.current_leader_epoch);
             writer.i32(self.leader_epoch);
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
 
-    impl Message for OffsetForLeaderEpochRequest {
-        const NAME: &'static str = "OffsetForLeaderEpochRequest";
-        const LOWEST_VERSION: i16 = 2;
-        const HIGHEST_VERSION: i16 = 4;
-    }
+    impl_message!(OffsetForLeaderEpochRequest, 2..=4);
 }
 
 pub mod response {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `OffsetForLeaderEpochResponse`, versions 2-4.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -176,9 +152,7 @@ pub mod response {
             value.throttle_time_ms = reader.i32("OffsetForLeaderEpochResponse.ThrottleTimeMs")?;
             value.topics =
                 reader.structs("OffsetForLeaderEpochResponse.Topics", flexible, 3, version)?;
-            if flexible {
-                reader.skip_tags("OffsetForLeaderEpochResponse")?;
-            }
+            reader.skip_tags_if(flexible, "OffsetForLeaderEpochResponse")?;
             Ok(value)
         }
 
@@ -191,9 +165,7 @@ pub mod response {
                 &self.topics,
                 version,
             )?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -218,9 +190,7 @@ pub mod response {
                 18,
                 version,
             )?;
-            if flexible {
-                reader.skip_tags("OffsetForLeaderTopicResult")?;
-            }
+            reader.skip_tags_if(flexible, "OffsetForLeaderTopicResult")?;
             Ok(value)
         }
 
@@ -233,9 +203,7 @@ pub mod response {
                 &self.partitions,
                 version,
             )?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -272,9 +240,7 @@ pub mod response {
             value.partition = reader.i32("EpochEndOffset.Partition")?;
             value.leader_epoch = reader.i32("EpochEndOffset.LeaderEpoch")?;
             value.end_offset = reader.i64("EpochEndOffset.EndOffset")?;
-            if flexible {
-                reader.skip_tags("EpochEndOffset")?;
-            }
+            reader.skip_tags_if(flexible, "EpochEndOffset")?;
             Ok(value)
         }
 
@@ -284,18 +250,12 @@ pub mod response {
             writer.i32(self.partition);
             writer.i32(self.leader_epoch);
             writer.i64(self.end_offset);
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
 
-    impl Message for OffsetForLeaderEpochResponse {
-        const NAME: &'static str = "OffsetForLeaderEpochResponse";
-        const LOWEST_VERSION: i16 = 2;
-        const HIGHEST_VERSION: i16 = 4;
-    }
+    impl_message!(OffsetForLeaderEpochResponse, 2..=4);
 }
 
 impl crate::Request for OffsetForLeaderEpochRequest {

@@ -7,11 +7,7 @@ pub use response::{
 };
 
 pub mod request {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `ProduceRequest`, versions 3-13.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -35,9 +31,7 @@ pub mod request {
             value.acks = reader.i16("ProduceRequest.Acks")?;
             value.timeout_ms = reader.i32("ProduceRequest.TimeoutMs")?;
             value.topic_data = reader.structs("ProduceRequest.TopicData", flexible, 3, version)?;
-            if flexible {
-                reader.skip_tags("ProduceRequest")?;
-            }
+            reader.skip_tags_if(flexible, "ProduceRequest")?;
             Ok(value)
         }
 
@@ -56,9 +50,7 @@ pub mod request {
                 &self.topic_data,
                 version,
             )?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -86,9 +78,7 @@ pub mod request {
             }
             value.partition_data =
                 reader.structs("TopicProduceData.PartitionData", flexible, 6, version)?;
-            if flexible {
-                reader.skip_tags("TopicProduceData")?;
-            }
+            reader.skip_tags_if(flexible, "TopicProduceData")?;
             Ok(value)
         }
 
@@ -106,9 +96,7 @@ pub mod request {
                 &self.partition_data,
                 version,
             )?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -128,9 +116,7 @@ pub mod request {
             let mut value = Self::default();
             value.index = reader.i32("PartitionProduceData.Index")?;
             value.records = reader.nullable_records("PartitionProduceData.Records", flexible)?;
-            if flexible {
-                reader.skip_tags("PartitionProduceData")?;
-            }
+            reader.skip_tags_if(flexible, "PartitionProduceData")?;
             Ok(value)
         }
 
@@ -142,26 +128,16 @@ pub mod request {
                 flexible,
                 self.records.as_ref(),
             )?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
 
-    impl Message for ProduceRequest {
-        const NAME: &'static str = "ProduceRequest";
-        const LOWEST_VERSION: i16 = 3;
-        const HIGHEST_VERSION: i16 = 13;
-    }
+    impl_message!(ProduceRequest, 3..=13);
 }
 
 pub mod response {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `ProduceResponse`, versions 3-13.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -209,10 +185,7 @@ pub mod response {
             )?;
             writer.i32(self.throttle_time_ms);
             if !(version >= 10) && !self.node_endpoints.is_empty() {
-                return Err(EncodeError::NotInVersion {
-                    field: "ProduceResponse.NodeEndpoints",
-                    version,
-                });
+                return not_in_version("ProduceResponse.NodeEndpoints", version);
             }
             if flexible {
                 let count = writer.begin_tags();
@@ -258,9 +231,7 @@ pub mod response {
                 22,
                 version,
             )?;
-            if flexible {
-                reader.skip_tags("TopicProduceResponse")?;
-            }
+            reader.skip_tags_if(flexible, "TopicProduceResponse")?;
             Ok(value)
         }
 
@@ -278,9 +249,7 @@ pub mod response {
                 &self.partition_responses,
                 version,
             )?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -339,8 +308,6 @@ pub mod response {
                     6,
                     version,
                 )?;
-            }
-            if version >= 8 {
                 value.error_message =
                     reader.nullable_text("PartitionProduceResponse.ErrorMessage", flexible)?;
             }
@@ -374,8 +341,6 @@ pub mod response {
                     &self.record_errors,
                     version,
                 )?;
-            }
-            if version >= 8 {
                 writer.nullable_text(
                     "PartitionProduceResponse.ErrorMessage",
                     flexible,
@@ -383,10 +348,7 @@ pub mod response {
                 )?;
             }
             if !(version >= 10) && self.current_leader != LeaderIdAndEpoch::default() {
-                return Err(EncodeError::NotInVersion {
-                    field: "PartitionProduceResponse.CurrentLeader",
-                    version,
-                });
+                return not_in_version("PartitionProduceResponse.CurrentLeader", version);
             }
             if flexible {
                 let count = writer.begin_tags();
@@ -416,9 +378,7 @@ pub mod response {
             value.batch_index = reader.i32("BatchIndexAndErrorMessage.BatchIndex")?;
             value.batch_index_error_message = reader
                 .nullable_text("BatchIndexAndErrorMessage.BatchIndexErrorMessage", flexible)?;
-            if flexible {
-                reader.skip_tags("BatchIndexAndErrorMessage")?;
-            }
+            reader.skip_tags_if(flexible, "BatchIndexAndErrorMessage")?;
             Ok(value)
         }
 
@@ -430,9 +390,7 @@ pub mod response {
                 flexible,
                 self.batch_index_error_message.as_ref(),
             )?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -467,7 +425,7 @@ pub mod response {
         fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
             writer.i32(self.leader_id);
             writer.i32(self.leader_epoch);
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -501,16 +459,12 @@ pub mod response {
             writer.text("NodeEndpoint.Host", true, &self.host)?;
             writer.i32(self.port);
             writer.nullable_text("NodeEndpoint.Rack", true, self.rack.as_ref())?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for ProduceResponse {
-        const NAME: &'static str = "ProduceResponse";
-        const LOWEST_VERSION: i16 = 3;
-        const HIGHEST_VERSION: i16 = 13;
-    }
+    impl_message!(ProduceResponse, 3..=13);
 }
 
 impl crate::Request for ProduceRequest {

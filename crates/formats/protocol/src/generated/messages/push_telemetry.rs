@@ -4,11 +4,7 @@ pub use request::PushTelemetryRequest;
 pub use response::PushTelemetryResponse;
 
 pub mod request {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `PushTelemetryRequest`, versions 0.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -43,24 +39,16 @@ pub mod request {
             writer.bool(self.terminating);
             writer.i8(self.compression_type);
             writer.bytes("PushTelemetryRequest.Metrics", true, &self.metrics)?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for PushTelemetryRequest {
-        const NAME: &'static str = "PushTelemetryRequest";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 0;
-    }
+    impl_message!(PushTelemetryRequest, 0..=0);
 }
 
 pub mod response {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `PushTelemetryResponse`, versions 0.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -83,16 +71,12 @@ pub mod response {
         fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
             writer.i32(self.throttle_time_ms);
             writer.i16(self.error_code);
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for PushTelemetryResponse {
-        const NAME: &'static str = "PushTelemetryResponse";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 0;
-    }
+    impl_message!(PushTelemetryResponse, 0..=0);
 }
 
 impl crate::Request for PushTelemetryRequest {

@@ -4,11 +4,7 @@ pub use request::{PartitionData, ReadShareGroupStateRequest, ReadStateData};
 pub use response::{PartitionResult, ReadShareGroupStateResponse, ReadStateResult, StateBatch};
 
 pub mod request {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `ReadShareGroupStateRequest`, versions 0.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -37,7 +33,7 @@ pub mod request {
                 &self.topics,
                 version,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -63,7 +59,7 @@ pub mod request {
         fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
             writer.uuid(self.topic_id);
             writer.structs("ReadStateData.Partitions", true, &self.partitions, version)?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -89,24 +85,16 @@ pub mod request {
         fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
             writer.i32(self.partition);
             writer.i32(self.leader_epoch);
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for ReadShareGroupStateRequest {
-        const NAME: &'static str = "ReadShareGroupStateRequest";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 0;
-    }
+    impl_message!(ReadShareGroupStateRequest, 0..=0);
 }
 
 pub mod response {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `ReadShareGroupStateResponse`, versions 0.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -131,7 +119,7 @@ pub mod response {
                 &self.results,
                 version,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -162,7 +150,7 @@ pub mod response {
                 &self.partitions,
                 version,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -214,7 +202,7 @@ pub mod response {
                 &self.state_batches,
                 version,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -248,16 +236,12 @@ pub mod response {
             writer.i64(self.last_offset);
             writer.i8(self.delivery_state);
             writer.i16(self.delivery_count);
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for ReadShareGroupStateResponse {
-        const NAME: &'static str = "ReadShareGroupStateResponse";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 0;
-    }
+    impl_message!(ReadShareGroupStateResponse, 0..=0);
 }
 
 impl crate::Request for ReadShareGroupStateRequest {

@@ -4,11 +4,7 @@ pub use request::{PartitionData, ReadShareGroupStateSummaryRequest, ReadStateSum
 pub use response::{PartitionResult, ReadShareGroupStateSummaryResponse, ReadStateSummaryResult};
 
 pub mod request {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `ReadShareGroupStateSummaryRequest`, versions 0-1.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -45,7 +41,7 @@ pub mod request {
                 &self.topics,
                 version,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -77,7 +73,7 @@ pub mod request {
                 &self.partitions,
                 version,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -103,24 +99,16 @@ pub mod request {
         fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
             writer.i32(self.partition);
             writer.i32(self.leader_epoch);
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for ReadShareGroupStateSummaryRequest {
-        const NAME: &'static str = "ReadShareGroupStateSummaryRequest";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 1;
-    }
+    impl_message!(ReadShareGroupStateSummaryRequest, 0..=1);
 }
 
 pub mod response {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `ReadShareGroupStateSummaryResponse`, versions 0-1.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -149,7 +137,7 @@ pub mod response {
                 &self.results,
                 version,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -181,7 +169,7 @@ pub mod response {
                 &self.partitions,
                 version,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -250,16 +238,12 @@ pub mod response {
             if version >= 1 {
                 writer.i32(self.delivery_complete_count);
             }
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for ReadShareGroupStateSummaryResponse {
-        const NAME: &'static str = "ReadShareGroupStateSummaryResponse";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 1;
-    }
+    impl_message!(ReadShareGroupStateSummaryResponse, 0..=1);
 }
 
 impl crate::Request for ReadShareGroupStateSummaryRequest {

@@ -4,11 +4,7 @@ pub use request::RemoveRaftVoterRequest;
 pub use response::RemoveRaftVoterResponse;
 
 pub mod request {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `RemoveRaftVoterRequest`, versions 0.
     #[derive(Clone, Debug, PartialEq)]
@@ -49,24 +45,16 @@ pub mod request {
             )?;
             writer.i32(self.voter_id);
             writer.uuid(self.voter_directory_id);
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for RemoveRaftVoterRequest {
-        const NAME: &'static str = "RemoveRaftVoterRequest";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 0;
-    }
+    impl_message!(RemoveRaftVoterRequest, 0..=0);
 }
 
 pub mod response {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `RemoveRaftVoterResponse`, versions 0.
     #[derive(Clone, Debug, PartialEq)]
@@ -108,16 +96,12 @@ pub mod response {
                 true,
                 self.error_message.as_ref(),
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for RemoveRaftVoterResponse {
-        const NAME: &'static str = "RemoveRaftVoterResponse";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 0;
-    }
+    impl_message!(RemoveRaftVoterResponse, 0..=0);
 }
 
 impl crate::Request for RemoveRaftVoterRequest {

@@ -4,11 +4,7 @@ pub use request::RenewDelegationTokenRequest;
 pub use response::RenewDelegationTokenResponse;
 
 pub mod request {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `RenewDelegationTokenRequest`, versions 1-2.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -25,9 +21,7 @@ pub mod request {
             let mut value = Self::default();
             value.hmac = reader.bytes("RenewDelegationTokenRequest.Hmac", flexible)?;
             value.renew_period_ms = reader.i64("RenewDelegationTokenRequest.RenewPeriodMs")?;
-            if flexible {
-                reader.skip_tags("RenewDelegationTokenRequest")?;
-            }
+            reader.skip_tags_if(flexible, "RenewDelegationTokenRequest")?;
             Ok(value)
         }
 
@@ -35,26 +29,16 @@ pub mod request {
             let flexible = version >= 2;
             writer.bytes("RenewDelegationTokenRequest.Hmac", flexible, &self.hmac)?;
             writer.i64(self.renew_period_ms);
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
 
-    impl Message for RenewDelegationTokenRequest {
-        const NAME: &'static str = "RenewDelegationTokenRequest";
-        const LOWEST_VERSION: i16 = 1;
-        const HIGHEST_VERSION: i16 = 2;
-    }
+    impl_message!(RenewDelegationTokenRequest, 1..=2);
 }
 
 pub mod response {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `RenewDelegationTokenResponse`, versions 1-2.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -75,9 +59,7 @@ pub mod response {
             value.expiry_timestamp_ms =
                 reader.i64("RenewDelegationTokenResponse.ExpiryTimestampMs")?;
             value.throttle_time_ms = reader.i32("RenewDelegationTokenResponse.ThrottleTimeMs")?;
-            if flexible {
-                reader.skip_tags("RenewDelegationTokenResponse")?;
-            }
+            reader.skip_tags_if(flexible, "RenewDelegationTokenResponse")?;
             Ok(value)
         }
 
@@ -86,18 +68,12 @@ pub mod response {
             writer.i16(self.error_code);
             writer.i64(self.expiry_timestamp_ms);
             writer.i32(self.throttle_time_ms);
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
 
-    impl Message for RenewDelegationTokenResponse {
-        const NAME: &'static str = "RenewDelegationTokenResponse";
-        const LOWEST_VERSION: i16 = 1;
-        const HIGHEST_VERSION: i16 = 2;
-    }
+    impl_message!(RenewDelegationTokenResponse, 1..=2);
 }
 
 impl crate::Request for RenewDelegationTokenRequest {

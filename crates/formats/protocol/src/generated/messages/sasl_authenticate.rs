@@ -4,11 +4,7 @@ pub use request::SaslAuthenticateRequest;
 pub use response::SaslAuthenticateResponse;
 
 pub mod request {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `SaslAuthenticateRequest`, versions 0-2.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -22,9 +18,7 @@ pub mod request {
             let flexible = version >= 2;
             let mut value = Self::default();
             value.auth_bytes = reader.bytes("SaslAuthenticateRequest.AuthBytes", flexible)?;
-            if flexible {
-                reader.skip_tags("SaslAuthenticateRequest")?;
-            }
+            reader.skip_tags_if(flexible, "SaslAuthenticateRequest")?;
             Ok(value)
         }
 
@@ -35,26 +29,16 @@ pub mod request {
                 flexible,
                 &self.auth_bytes,
             )?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
 
-    impl Message for SaslAuthenticateRequest {
-        const NAME: &'static str = "SaslAuthenticateRequest";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 2;
-    }
+    impl_message!(SaslAuthenticateRequest, 0..=2);
 }
 
 pub mod response {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `SaslAuthenticateResponse`, versions 0-2.
     #[derive(Clone, Debug, PartialEq)]
@@ -92,9 +76,7 @@ pub mod response {
                 value.session_lifetime_ms =
                     reader.i64("SaslAuthenticateResponse.SessionLifetimeMs")?;
             }
-            if flexible {
-                reader.skip_tags("SaslAuthenticateResponse")?;
-            }
+            reader.skip_tags_if(flexible, "SaslAuthenticateResponse")?;
             Ok(value)
         }
 
@@ -114,18 +96,12 @@ pub mod response {
             if version >= 1 {
                 writer.i64(self.session_lifetime_ms);
             }
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
 
-    impl Message for SaslAuthenticateResponse {
-        const NAME: &'static str = "SaslAuthenticateResponse";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 2;
-    }
+    impl_message!(SaslAuthenticateResponse, 0..=2);
 }
 
 impl crate::Request for SaslAuthenticateRequest {

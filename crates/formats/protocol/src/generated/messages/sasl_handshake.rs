@@ -4,11 +4,7 @@ pub use request::SaslHandshakeRequest;
 pub use response::SaslHandshakeResponse;
 
 pub mod request {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `SaslHandshakeRequest`, versions 0-1.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -30,19 +26,11 @@ pub mod request {
         }
     }
 
-    impl Message for SaslHandshakeRequest {
-        const NAME: &'static str = "SaslHandshakeRequest";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 1;
-    }
+    impl_message!(SaslHandshakeRequest, 0..=1);
 }
 
 pub mod response {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `SaslHandshakeResponse`, versions 0-1.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -68,11 +56,7 @@ pub mod response {
         }
     }
 
-    impl Message for SaslHandshakeResponse {
-        const NAME: &'static str = "SaslHandshakeResponse";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 1;
-    }
+    impl_message!(SaslHandshakeResponse, 0..=1);
 }
 
 impl crate::Request for SaslHandshakeRequest {

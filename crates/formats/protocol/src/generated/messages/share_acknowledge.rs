@@ -9,11 +9,7 @@ pub use response::{
 };
 
 pub mod request {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `ShareAcknowledgeRequest`, versions 1-2.
     #[derive(Clone, Debug, PartialEq)]
@@ -71,10 +67,7 @@ pub mod request {
             if version >= 2 {
                 writer.bool(self.is_renew_ack);
             } else if self.is_renew_ack {
-                return Err(EncodeError::NotInVersion {
-                    field: "ShareAcknowledgeRequest.IsRenewAck",
-                    version,
-                });
+                return not_in_version("ShareAcknowledgeRequest.IsRenewAck", version);
             }
             writer.structs(
                 "ShareAcknowledgeRequest.Topics",
@@ -82,7 +75,7 @@ pub mod request {
                 &self.topics,
                 version,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -113,7 +106,7 @@ pub mod request {
                 &self.partitions,
                 version,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -149,7 +142,7 @@ pub mod request {
                 &self.acknowledgement_batches,
                 version,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -184,24 +177,16 @@ pub mod request {
                 true,
                 &self.acknowledge_types,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for ShareAcknowledgeRequest {
-        const NAME: &'static str = "ShareAcknowledgeRequest";
-        const LOWEST_VERSION: i16 = 1;
-        const HIGHEST_VERSION: i16 = 2;
-    }
+    impl_message!(ShareAcknowledgeRequest, 1..=2);
 }
 
 pub mod response {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `ShareAcknowledgeResponse`, versions 1-2.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -262,7 +247,7 @@ pub mod response {
                 &self.node_endpoints,
                 version,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -298,7 +283,7 @@ pub mod response {
                 &self.partitions,
                 version,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -336,7 +321,7 @@ pub mod response {
                 self.error_message.as_ref(),
             )?;
             self.current_leader.write(writer, version)?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -362,7 +347,7 @@ pub mod response {
         fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
             writer.i32(self.leader_id);
             writer.i32(self.leader_epoch);
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -396,16 +381,12 @@ pub mod response {
             writer.text("NodeEndpoint.Host", true, &self.host)?;
             writer.i32(self.port);
             writer.nullable_text("NodeEndpoint.Rack", true, self.rack.as_ref())?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for ShareAcknowledgeResponse {
-        const NAME: &'static str = "ShareAcknowledgeResponse";
-        const LOWEST_VERSION: i16 = 1;
-        const HIGHEST_VERSION: i16 = 2;
-    }
+    impl_message!(ShareAcknowledgeResponse, 1..=2);
 }
 
 impl crate::Request for ShareAcknowledgeRequest {

@@ -9,11 +9,7 @@ pub use response::{
 };
 
 pub mod request {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `ShareFetchRequest`, versions 1-2.
     #[derive(Clone, Debug, PartialEq)]
@@ -76,8 +72,6 @@ pub mod request {
             value.batch_size = reader.i32("ShareFetchRequest.BatchSize")?;
             if version >= 2 {
                 value.share_acquire_mode = reader.i8("ShareFetchRequest.ShareAcquireMode")?;
-            }
-            if version >= 2 {
                 value.is_renew_ack = reader.bool("ShareFetchRequest.IsRenewAck")?;
             }
             value.topics = reader.structs("ShareFetchRequest.Topics", true, 18, version)?;
@@ -98,14 +92,9 @@ pub mod request {
             writer.i32(self.batch_size);
             if version >= 2 {
                 writer.i8(self.share_acquire_mode);
-            }
-            if version >= 2 {
                 writer.bool(self.is_renew_ack);
             } else if self.is_renew_ack {
-                return Err(EncodeError::NotInVersion {
-                    field: "ShareFetchRequest.IsRenewAck",
-                    version,
-                });
+                return not_in_version("ShareFetchRequest.IsRenewAck", version);
             }
             writer.structs("ShareFetchRequest.Topics", true, &self.topics, version)?;
             writer.structs(
@@ -114,7 +103,7 @@ pub mod request {
                 &self.forgotten_topics_data,
                 version,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -140,7 +129,7 @@ pub mod request {
         fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
             writer.uuid(self.topic_id);
             writer.structs("FetchTopic.Partitions", true, &self.partitions, version)?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -169,10 +158,7 @@ pub mod request {
         fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
             writer.i32(self.partition_index);
             if self.partition_max_bytes != 0 {
-                return Err(EncodeError::NotInVersion {
-                    field: "FetchPartition.PartitionMaxBytes",
-                    version,
-                });
+                return not_in_version("FetchPartition.PartitionMaxBytes", version);
             }
             writer.structs(
                 "FetchPartition.AcknowledgementBatches",
@@ -180,7 +166,7 @@ pub mod request {
                 &self.acknowledgement_batches,
                 version,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -215,7 +201,7 @@ pub mod request {
                 true,
                 &self.acknowledge_types,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -241,24 +227,16 @@ pub mod request {
         fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
             writer.uuid(self.topic_id);
             writer.values("ForgottenTopic.Partitions", true, &self.partitions)?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for ShareFetchRequest {
-        const NAME: &'static str = "ShareFetchRequest";
-        const LOWEST_VERSION: i16 = 1;
-        const HIGHEST_VERSION: i16 = 2;
-    }
+    impl_message!(ShareFetchRequest, 1..=2);
 }
 
 pub mod response {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `ShareFetchResponse`, versions 1-2.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -313,7 +291,7 @@ pub mod response {
                 &self.node_endpoints,
                 version,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -345,7 +323,7 @@ pub mod response {
                 &self.partitions,
                 version,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -410,7 +388,7 @@ pub mod response {
                 &self.acquired_records,
                 version,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -436,7 +414,7 @@ pub mod response {
         fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
             writer.i32(self.leader_id);
             writer.i32(self.leader_epoch);
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -466,7 +444,7 @@ pub mod response {
             writer.i64(self.first_offset);
             writer.i64(self.last_offset);
             writer.i16(self.delivery_count);
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -500,16 +478,12 @@ pub mod response {
             writer.text("NodeEndpoint.Host", true, &self.host)?;
             writer.i32(self.port);
             writer.nullable_text("NodeEndpoint.Rack", true, self.rack.as_ref())?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for ShareFetchResponse {
-        const NAME: &'static str = "ShareFetchResponse";
-        const LOWEST_VERSION: i16 = 1;
-        const HIGHEST_VERSION: i16 = 2;
-    }
+    impl_message!(ShareFetchResponse, 1..=2);
 }
 
 impl crate::Request for ShareFetchRequest {

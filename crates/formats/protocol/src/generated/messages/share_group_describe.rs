@@ -6,11 +6,7 @@ pub use response::{
 };
 
 pub mod request {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `ShareGroupDescribeRequest`, versions 1.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -34,24 +30,16 @@ pub mod request {
         fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
             writer.values("ShareGroupDescribeRequest.GroupIds", true, &self.group_ids)?;
             writer.bool(self.include_authorized_operations);
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for ShareGroupDescribeRequest {
-        const NAME: &'static str = "ShareGroupDescribeRequest";
-        const LOWEST_VERSION: i16 = 1;
-        const HIGHEST_VERSION: i16 = 1;
-    }
+    impl_message!(ShareGroupDescribeRequest, 1..=1);
 }
 
 pub mod response {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `ShareGroupDescribeResponse`, versions 1.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -80,7 +68,7 @@ pub mod response {
                 &self.groups,
                 version,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -154,7 +142,7 @@ pub mod response {
             writer.text("DescribedGroup.AssignorName", true, &self.assignor_name)?;
             writer.structs("DescribedGroup.Members", true, &self.members, version)?;
             writer.i32(self.authorized_operations);
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -204,7 +192,7 @@ pub mod response {
                 &self.subscribed_topic_names,
             )?;
             self.assignment.write(writer, version)?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -234,7 +222,7 @@ pub mod response {
             writer.uuid(self.topic_id);
             writer.text("TopicPartitions.TopicName", true, &self.topic_name)?;
             writer.values("TopicPartitions.Partitions", true, &self.partitions)?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -262,16 +250,12 @@ pub mod response {
                 &self.topic_partitions,
                 version,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for ShareGroupDescribeResponse {
-        const NAME: &'static str = "ShareGroupDescribeResponse";
-        const LOWEST_VERSION: i16 = 1;
-        const HIGHEST_VERSION: i16 = 1;
-    }
+    impl_message!(ShareGroupDescribeResponse, 1..=1);
 }
 
 impl crate::Request for ShareGroupDescribeRequest {

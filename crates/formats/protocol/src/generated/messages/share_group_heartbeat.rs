@@ -4,11 +4,7 @@ pub use request::ShareGroupHeartbeatRequest;
 pub use response::{Assignment, ShareGroupHeartbeatResponse, TopicPartitions};
 
 pub mod request {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `ShareGroupHeartbeatRequest`, versions 1.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -52,24 +48,16 @@ pub mod request {
                 true,
                 self.subscribed_topic_names.as_ref(),
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for ShareGroupHeartbeatRequest {
-        const NAME: &'static str = "ShareGroupHeartbeatRequest";
-        const LOWEST_VERSION: i16 = 1;
-        const HIGHEST_VERSION: i16 = 1;
-    }
+    impl_message!(ShareGroupHeartbeatRequest, 1..=1);
 }
 
 pub mod response {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `ShareGroupHeartbeatResponse`, versions 1.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -123,7 +111,7 @@ pub mod response {
             writer.i32(self.member_epoch);
             writer.i32(self.heartbeat_interval_ms);
             writer.nullable_struct(self.assignment.as_ref(), version)?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -151,7 +139,7 @@ pub mod response {
                 &self.topic_partitions,
                 version,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -177,16 +165,12 @@ pub mod response {
         fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
             writer.uuid(self.topic_id);
             writer.values("TopicPartitions.Partitions", true, &self.partitions)?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for ShareGroupHeartbeatResponse {
-        const NAME: &'static str = "ShareGroupHeartbeatResponse";
-        const LOWEST_VERSION: i16 = 1;
-        const HIGHEST_VERSION: i16 = 1;
-    }
+    impl_message!(ShareGroupHeartbeatResponse, 1..=1);
 }
 
 impl crate::Request for ShareGroupHeartbeatRequest {

@@ -8,11 +8,7 @@ pub use response::{
 };
 
 pub mod request {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `StreamsGroupDescribeRequest`, versions 0-1.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -49,29 +45,21 @@ pub mod request {
             if version >= 1 {
                 writer.bool(self.include_topology_description);
             } else if self.include_topology_description {
-                return Err(EncodeError::NotInVersion {
-                    field: "StreamsGroupDescribeRequest.IncludeTopologyDescription",
+                return not_in_version(
+                    "StreamsGroupDescribeRequest.IncludeTopologyDescription",
                     version,
-                });
+                );
             }
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for StreamsGroupDescribeRequest {
-        const NAME: &'static str = "StreamsGroupDescribeRequest";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 1;
-    }
+    impl_message!(StreamsGroupDescribeRequest, 0..=1);
 }
 
 pub mod response {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `StreamsGroupDescribeResponse`, versions 0-1.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -100,7 +88,7 @@ pub mod response {
                 &self.groups,
                 version,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -171,12 +159,8 @@ pub mod response {
                     "DescribedGroup.TopologyDescription",
                     version,
                 )?;
-            }
-            if version >= 1 {
                 value.topology_description_status =
                     reader.i8("DescribedGroup.TopologyDescriptionStatus")?;
-            }
-            if version >= 1 {
                 value.assignor_name = reader.nullable_text("DescribedGroup.AssignorName", true)?;
             }
             reader.skip_tags("DescribedGroup")?;
@@ -199,28 +183,18 @@ pub mod response {
             writer.i32(self.authorized_operations);
             if version >= 1 {
                 writer.nullable_struct(self.topology_description.as_ref(), version)?;
-            } else if self.topology_description.is_some() {
-                return Err(EncodeError::NotInVersion {
-                    field: "DescribedGroup.TopologyDescription",
-                    version,
-                });
-            }
-            if version >= 1 {
                 writer.i8(self.topology_description_status);
-            } else if self.topology_description_status != 0 {
-                return Err(EncodeError::NotInVersion {
-                    field: "DescribedGroup.TopologyDescriptionStatus",
-                    version,
-                });
-            }
-            if version >= 1 {
                 writer.nullable_text(
                     "DescribedGroup.AssignorName",
                     true,
                     self.assignor_name.as_ref(),
                 )?;
+            } else if self.topology_description.is_some() {
+                return not_in_version("DescribedGroup.TopologyDescription", version);
+            } else if self.topology_description_status != 0 {
+                return not_in_version("DescribedGroup.TopologyDescriptionStatus", version);
             }
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -252,7 +226,7 @@ pub mod response {
                 self.subtopologies.as_ref(),
                 version,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -307,7 +281,7 @@ pub mod response {
                 &self.repartition_source_topics,
                 version,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -391,7 +365,7 @@ pub mod response {
             self.assignment.write(writer, version)?;
             self.target_assignment.write(writer, version)?;
             writer.bool(self.is_classic);
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -417,7 +391,7 @@ pub mod response {
         fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
             writer.text("Endpoint.Host", true, &self.host)?;
             writer.u16(self.port);
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -447,7 +421,7 @@ pub mod response {
             writer.text("TaskOffset.SubtopologyId", true, &self.subtopology_id)?;
             writer.i32(self.partition);
             writer.i64(self.offset);
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -482,7 +456,7 @@ pub mod response {
                 version,
             )?;
             writer.structs("Assignment.WarmupTasks", true, &self.warmup_tasks, version)?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -508,7 +482,7 @@ pub mod response {
         fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
             writer.text("TaskIds.SubtopologyId", true, &self.subtopology_id)?;
             writer.values("TaskIds.Partitions", true, &self.partitions)?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -534,7 +508,7 @@ pub mod response {
         fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
             writer.text("KeyValue.Key", true, &self.key)?;
             writer.text("KeyValue.Value", true, &self.value)?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -568,7 +542,7 @@ pub mod response {
             writer.i32(self.partitions);
             writer.i16(self.replication_factor);
             writer.structs("TopicInfo.TopicConfigs", true, &self.topic_configs, version)?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -606,7 +580,7 @@ pub mod response {
                 &self.global_stores,
                 version,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -643,7 +617,7 @@ pub mod response {
                 &self.nodes,
                 version,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -693,7 +667,7 @@ pub mod response {
             )?;
             writer.values("TopologyDescriptionNode.Stores", true, &self.stores)?;
             writer.values("TopologyDescriptionNode.Successors", true, &self.successors)?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -719,16 +693,12 @@ pub mod response {
         fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
             self.source.write(writer, version)?;
             self.processor.write(writer, version)?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for StreamsGroupDescribeResponse {
-        const NAME: &'static str = "StreamsGroupDescribeResponse";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 1;
-    }
+    impl_message!(StreamsGroupDescribeResponse, 0..=1);
 }
 
 impl crate::Request for StreamsGroupDescribeRequest {

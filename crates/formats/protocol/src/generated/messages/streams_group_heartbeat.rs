@@ -7,11 +7,7 @@ pub use request::{
 pub use response::{EndpointToPartitions, Status, StreamsGroupHeartbeatResponse, TopicPartition};
 
 pub mod request {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `StreamsGroupHeartbeatRequest`, versions 0-1.
     #[derive(Clone, Debug, PartialEq)]
@@ -203,7 +199,7 @@ pub mod request {
                 version,
             )?;
             writer.bool(self.shutdown_application);
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -229,7 +225,7 @@ pub mod request {
         fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
             writer.i32(self.epoch);
             writer.structs("Topology.Subtopologies", true, &self.subtopologies, version)?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -302,7 +298,7 @@ pub mod request {
                 &self.copartition_groups,
                 version,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -341,7 +337,7 @@ pub mod request {
                 true,
                 &self.repartition_source_topics,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -367,7 +363,7 @@ pub mod request {
         fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
             writer.text("KeyValue.Key", true, &self.key)?;
             writer.text("KeyValue.Value", true, &self.value)?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -401,7 +397,7 @@ pub mod request {
             writer.i32(self.partitions);
             writer.i16(self.replication_factor);
             writer.structs("TopicInfo.TopicConfigs", true, &self.topic_configs, version)?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -427,7 +423,7 @@ pub mod request {
         fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
             writer.text("Endpoint.Host", true, &self.host)?;
             writer.u16(self.port);
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -457,7 +453,7 @@ pub mod request {
             writer.text("TaskOffset.SubtopologyId", true, &self.subtopology_id)?;
             writer.i32(self.partition);
             writer.i64(self.offset);
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -483,24 +479,16 @@ pub mod request {
         fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
             writer.text("TaskIds.SubtopologyId", true, &self.subtopology_id)?;
             writer.values("TaskIds.Partitions", true, &self.partitions)?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for StreamsGroupHeartbeatRequest {
-        const NAME: &'static str = "StreamsGroupHeartbeatRequest";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 1;
-    }
+    impl_message!(StreamsGroupHeartbeatRequest, 0..=1);
 }
 
 pub mod response {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `StreamsGroupHeartbeatResponse`, versions 0-1.
     #[derive(Clone, Debug, PartialEq)]
@@ -641,10 +629,10 @@ pub mod response {
             if version <= 0 {
                 writer.i32(self.acceptable_recovery_lag_legacy);
             } else if self.acceptable_recovery_lag_legacy != 0 {
-                return Err(EncodeError::NotInVersion {
-                    field: "StreamsGroupHeartbeatResponse.AcceptableRecoveryLagLegacy",
+                return not_in_version(
+                    "StreamsGroupHeartbeatResponse.AcceptableRecoveryLagLegacy",
                     version,
-                });
+                );
             }
             writer.i32(self.task_offset_interval_ms);
             if version >= 1 {
@@ -677,10 +665,10 @@ pub mod response {
             if version >= 1 {
                 writer.bool(self.topology_description_required);
             } else if self.topology_description_required {
-                return Err(EncodeError::NotInVersion {
-                    field: "StreamsGroupHeartbeatResponse.TopologyDescriptionRequired",
+                return not_in_version(
+                    "StreamsGroupHeartbeatResponse.TopologyDescriptionRequired",
                     version,
-                });
+                );
             }
             writer.i32(self.endpoint_information_epoch);
             writer.nullable_structs(
@@ -689,7 +677,7 @@ pub mod response {
                 self.partitions_by_user_endpoint.as_ref(),
                 version,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -731,7 +719,7 @@ pub mod response {
                 &self.standby_partitions,
                 version,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -757,7 +745,7 @@ pub mod response {
         fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
             writer.i8(self.status_code);
             writer.text("Status.StatusDetail", true, &self.status_detail)?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -783,7 +771,7 @@ pub mod response {
         fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
             writer.text("TopicPartition.Topic", true, &self.topic)?;
             writer.values("TopicPartition.Partitions", true, &self.partitions)?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -809,7 +797,7 @@ pub mod response {
         fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
             writer.text("TaskIds.SubtopologyId", true, &self.subtopology_id)?;
             writer.values("TaskIds.Partitions", true, &self.partitions)?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -835,16 +823,12 @@ pub mod response {
         fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
             writer.text("Endpoint.Host", true, &self.host)?;
             writer.u16(self.port);
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for StreamsGroupHeartbeatResponse {
-        const NAME: &'static str = "StreamsGroupHeartbeatResponse";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 1;
-    }
+    impl_message!(StreamsGroupHeartbeatResponse, 0..=1);
 }
 
 impl crate::Request for StreamsGroupHeartbeatRequest {

@@ -7,11 +7,7 @@ pub use request::{
 pub use response::StreamsGroupTopologyDescriptionUpdateResponse;
 
 pub mod request {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `StreamsGroupTopologyDescriptionUpdateRequest`, versions 0.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -55,7 +51,7 @@ pub mod request {
             )?;
             writer.i32(self.topology_epoch);
             self.topology_description.write(writer, version)?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -93,7 +89,7 @@ pub mod request {
                 &self.global_stores,
                 version,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -130,7 +126,7 @@ pub mod request {
                 &self.nodes,
                 version,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -180,7 +176,7 @@ pub mod request {
             )?;
             writer.values("TopologyDescriptionNode.Stores", true, &self.stores)?;
             writer.values("TopologyDescriptionNode.Successors", true, &self.successors)?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -206,24 +202,16 @@ pub mod request {
         fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
             self.source.write(writer, version)?;
             self.processor.write(writer, version)?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for StreamsGroupTopologyDescriptionUpdateRequest {
-        const NAME: &'static str = "StreamsGroupTopologyDescriptionUpdateRequest";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 0;
-    }
+    impl_message!(StreamsGroupTopologyDescriptionUpdateRequest, 0..=0);
 }
 
 pub mod response {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `StreamsGroupTopologyDescriptionUpdateResponse`, versions 0.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -259,16 +247,12 @@ pub mod response {
                 true,
                 self.error_message.as_ref(),
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for StreamsGroupTopologyDescriptionUpdateResponse {
-        const NAME: &'static str = "StreamsGroupTopologyDescriptionUpdateResponse";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 0;
-    }
+    impl_message!(StreamsGroupTopologyDescriptionUpdateResponse, 0..=0);
 }
 
 impl crate::Request for StreamsGroupTopologyDescriptionUpdateRequest {

@@ -4,11 +4,7 @@ pub use request::{SyncGroupRequest, SyncGroupRequestAssignment};
 pub use response::SyncGroupResponse;
 
 pub mod request {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `SyncGroupRequest`, versions 0-5.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -43,16 +39,12 @@ pub mod request {
             if version >= 5 {
                 value.protocol_type =
                     reader.nullable_text("SyncGroupRequest.ProtocolType", flexible)?;
-            }
-            if version >= 5 {
                 value.protocol_name =
                     reader.nullable_text("SyncGroupRequest.ProtocolName", flexible)?;
             }
             value.assignments =
                 reader.structs("SyncGroupRequest.Assignments", flexible, 3, version)?;
-            if flexible {
-                reader.skip_tags("SyncGroupRequest")?;
-            }
+            reader.skip_tags_if(flexible, "SyncGroupRequest")?;
             Ok(value)
         }
 
@@ -68,10 +60,7 @@ pub mod request {
                     self.group_instance_id.as_ref(),
                 )?;
             } else if self.group_instance_id.is_some() {
-                return Err(EncodeError::NotInVersion {
-                    field: "SyncGroupRequest.GroupInstanceId",
-                    version,
-                });
+                return not_in_version("SyncGroupRequest.GroupInstanceId", version);
             }
             if version >= 5 {
                 writer.nullable_text(
@@ -79,8 +68,6 @@ pub mod request {
                     flexible,
                     self.protocol_type.as_ref(),
                 )?;
-            }
-            if version >= 5 {
                 writer.nullable_text(
                     "SyncGroupRequest.ProtocolName",
                     flexible,
@@ -93,9 +80,7 @@ pub mod request {
                 &self.assignments,
                 version,
             )?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -115,9 +100,7 @@ pub mod request {
             let mut value = Self::default();
             value.member_id = reader.text("SyncGroupRequestAssignment.MemberId", flexible)?;
             value.assignment = reader.bytes("SyncGroupRequestAssignment.Assignment", flexible)?;
-            if flexible {
-                reader.skip_tags("SyncGroupRequestAssignment")?;
-            }
+            reader.skip_tags_if(flexible, "SyncGroupRequestAssignment")?;
             Ok(value)
         }
 
@@ -133,26 +116,16 @@ pub mod request {
                 flexible,
                 &self.assignment,
             )?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
 
-    impl Message for SyncGroupRequest {
-        const NAME: &'static str = "SyncGroupRequest";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 5;
-    }
+    impl_message!(SyncGroupRequest, 0..=5);
 }
 
 pub mod response {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `SyncGroupResponse`, versions 0-5.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -180,15 +153,11 @@ pub mod response {
             if version >= 5 {
                 value.protocol_type =
                     reader.nullable_text("SyncGroupResponse.ProtocolType", flexible)?;
-            }
-            if version >= 5 {
                 value.protocol_name =
                     reader.nullable_text("SyncGroupResponse.ProtocolName", flexible)?;
             }
             value.assignment = reader.bytes("SyncGroupResponse.Assignment", flexible)?;
-            if flexible {
-                reader.skip_tags("SyncGroupResponse")?;
-            }
+            reader.skip_tags_if(flexible, "SyncGroupResponse")?;
             Ok(value)
         }
 
@@ -204,8 +173,6 @@ pub mod response {
                     flexible,
                     self.protocol_type.as_ref(),
                 )?;
-            }
-            if version >= 5 {
                 writer.nullable_text(
                     "SyncGroupResponse.ProtocolName",
                     flexible,
@@ -213,18 +180,12 @@ pub mod response {
                 )?;
             }
             writer.bytes("SyncGroupResponse.Assignment", flexible, &self.assignment)?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
 
-    impl Message for SyncGroupResponse {
-        const NAME: &'static str = "SyncGroupResponse";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 5;
-    }
+    impl_message!(SyncGroupResponse, 0..=5);
 }
 
 impl crate::Request for SyncGroupRequest {

@@ -8,11 +8,7 @@ pub use response::{
 };
 
 pub mod request {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `TxnOffsetCommitRequest`, versions 0-6.
     #[derive(Clone, Debug, PartialEq)]
@@ -62,18 +58,12 @@ pub mod request {
             if version >= 3 {
                 value.generation_id_or_member_epoch =
                     reader.i32("TxnOffsetCommitRequest.GenerationIdOrMemberEpoch")?;
-            }
-            if version >= 3 {
                 value.member_id = reader.text("TxnOffsetCommitRequest.MemberId", flexible)?;
-            }
-            if version >= 3 {
                 value.group_instance_id =
                     reader.nullable_text("TxnOffsetCommitRequest.GroupInstanceId", flexible)?;
             }
             value.topics = reader.structs("TxnOffsetCommitRequest.Topics", flexible, 3, version)?;
-            if flexible {
-                reader.skip_tags("TxnOffsetCommitRequest")?;
-            }
+            reader.skip_tags_if(flexible, "TxnOffsetCommitRequest")?;
             Ok(value)
         }
 
@@ -89,31 +79,18 @@ pub mod request {
             writer.i16(self.producer_epoch);
             if version >= 3 {
                 writer.i32(self.generation_id_or_member_epoch);
-            } else if self.generation_id_or_member_epoch != -1 {
-                return Err(EncodeError::NotInVersion {
-                    field: "TxnOffsetCommitRequest.GenerationIdOrMemberEpoch",
-                    version,
-                });
-            }
-            if version >= 3 {
                 writer.text("TxnOffsetCommitRequest.MemberId", flexible, &self.member_id)?;
-            } else if !self.member_id.is_empty() {
-                return Err(EncodeError::NotInVersion {
-                    field: "TxnOffsetCommitRequest.MemberId",
-                    version,
-                });
-            }
-            if version >= 3 {
                 writer.nullable_text(
                     "TxnOffsetCommitRequest.GroupInstanceId",
                     flexible,
                     self.group_instance_id.as_ref(),
                 )?;
+            } else if self.generation_id_or_member_epoch != -1 {
+                return not_in_version("TxnOffsetCommitRequest.GenerationIdOrMemberEpoch", version);
+            } else if !self.member_id.is_empty() {
+                return not_in_version("TxnOffsetCommitRequest.MemberId", version);
             } else if self.group_instance_id.is_some() {
-                return Err(EncodeError::NotInVersion {
-                    field: "TxnOffsetCommitRequest.GroupInstanceId",
-                    version,
-                });
+                return not_in_version("TxnOffsetCommitRequest.GroupInstanceId", version);
             }
             writer.structs(
                 "TxnOffsetCommitRequest.Topics",
@@ -121,9 +98,7 @@ pub mod request {
                 &self.topics,
                 version,
             )?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -155,9 +130,7 @@ pub mod request {
                 14,
                 version,
             )?;
-            if flexible {
-                reader.skip_tags("TxnOffsetCommitRequestTopic")?;
-            }
+            reader.skip_tags_if(flexible, "TxnOffsetCommitRequestTopic")?;
             Ok(value)
         }
 
@@ -175,9 +148,7 @@ pub mod request {
                 &self.partitions,
                 version,
             )?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -221,9 +192,7 @@ pub mod request {
                 "TxnOffsetCommitRequestPartition.CommittedMetadata",
                 flexible,
             )?;
-            if flexible {
-                reader.skip_tags("TxnOffsetCommitRequestPartition")?;
-            }
+            reader.skip_tags_if(flexible, "TxnOffsetCommitRequestPartition")?;
             Ok(value)
         }
 
@@ -239,26 +208,16 @@ pub mod request {
                 flexible,
                 self.committed_metadata.as_ref(),
             )?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
 
-    impl Message for TxnOffsetCommitRequest {
-        const NAME: &'static str = "TxnOffsetCommitRequest";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 6;
-    }
+    impl_message!(TxnOffsetCommitRequest, 0..=6);
 }
 
 pub mod response {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `TxnOffsetCommitResponse`, versions 0-6.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -276,9 +235,7 @@ pub mod response {
             value.throttle_time_ms = reader.i32("TxnOffsetCommitResponse.ThrottleTimeMs")?;
             value.topics =
                 reader.structs("TxnOffsetCommitResponse.Topics", flexible, 3, version)?;
-            if flexible {
-                reader.skip_tags("TxnOffsetCommitResponse")?;
-            }
+            reader.skip_tags_if(flexible, "TxnOffsetCommitResponse")?;
             Ok(value)
         }
 
@@ -291,9 +248,7 @@ pub mod response {
                 &self.topics,
                 version,
             )?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -325,9 +280,7 @@ pub mod response {
                 6,
                 version,
             )?;
-            if flexible {
-                reader.skip_tags("TxnOffsetCommitResponseTopic")?;
-            }
+            reader.skip_tags_if(flexible, "TxnOffsetCommitResponseTopic")?;
             Ok(value)
         }
 
@@ -345,9 +298,7 @@ pub mod response {
                 &self.partitions,
                 version,
             )?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -368,9 +319,7 @@ pub mod response {
             value.partition_index =
                 reader.i32("TxnOffsetCommitResponsePartition.PartitionIndex")?;
             value.error_code = reader.i16("TxnOffsetCommitResponsePartition.ErrorCode")?;
-            if flexible {
-                reader.skip_tags("TxnOffsetCommitResponsePartition")?;
-            }
+            reader.skip_tags_if(flexible, "TxnOffsetCommitResponsePartition")?;
             Ok(value)
         }
 
@@ -378,18 +327,12 @@ pub mod response {
             let flexible = version >= 3;
             writer.i32(self.partition_index);
             writer.i16(self.error_code);
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
 
-    impl Message for TxnOffsetCommitResponse {
-        const NAME: &'static str = "TxnOffsetCommitResponse";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 6;
-    }
+    impl_message!(TxnOffsetCommitResponse, 0..=6);
 }
 
 impl crate::Request for TxnOffsetCommitRequest {

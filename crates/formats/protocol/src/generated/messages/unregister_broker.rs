@@ -4,11 +4,7 @@ pub use request::UnregisterBrokerRequest;
 pub use response::UnregisterBrokerResponse;
 
 pub mod request {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `UnregisterBrokerRequest`, versions 0.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -27,24 +23,16 @@ pub mod request {
 
         fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
             writer.i32(self.broker_id);
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for UnregisterBrokerRequest {
-        const NAME: &'static str = "UnregisterBrokerRequest";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 0;
-    }
+    impl_message!(UnregisterBrokerRequest, 0..=0);
 }
 
 pub mod response {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `UnregisterBrokerResponse`, versions 0.
     #[derive(Clone, Debug, PartialEq)]
@@ -86,16 +74,12 @@ pub mod response {
                 true,
                 self.error_message.as_ref(),
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for UnregisterBrokerResponse {
-        const NAME: &'static str = "UnregisterBrokerResponse";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 0;
-    }
+    impl_message!(UnregisterBrokerResponse, 0..=0);
 }
 
 impl crate::Request for UnregisterBrokerRequest {

@@ -4,11 +4,7 @@ pub use request::UnregisterControllerRequest;
 pub use response::UnregisterControllerResponse;
 
 pub mod request {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `UnregisterControllerRequest`, versions 0.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -27,24 +23,16 @@ pub mod request {
 
         fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
             writer.i32(self.controller_id);
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for UnregisterControllerRequest {
-        const NAME: &'static str = "UnregisterControllerRequest";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 0;
-    }
+    impl_message!(UnregisterControllerRequest, 0..=0);
 }
 
 pub mod response {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `UnregisterControllerResponse`, versions 0.
     #[derive(Clone, Debug, PartialEq)]
@@ -86,16 +74,12 @@ pub mod response {
                 true,
                 self.error_message.as_ref(),
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for UnregisterControllerResponse {
-        const NAME: &'static str = "UnregisterControllerResponse";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 0;
-    }
+    impl_message!(UnregisterControllerResponse, 0..=0);
 }
 
 impl crate::Request for UnregisterControllerRequest {

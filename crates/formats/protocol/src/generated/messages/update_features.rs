@@ -4,11 +4,7 @@ pub use request::{FeatureUpdateKey, UpdateFeaturesRequest};
 pub use response::{UpdatableFeatureResult, UpdateFeaturesResponse};
 
 pub mod request {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `UpdateFeaturesRequest`, versions 0-2.
     #[derive(Clone, Debug, PartialEq)]
@@ -55,12 +51,9 @@ pub mod request {
             if version >= 1 {
                 writer.bool(self.validate_only);
             } else if self.validate_only {
-                return Err(EncodeError::NotInVersion {
-                    field: "UpdateFeaturesRequest.ValidateOnly",
-                    version,
-                });
+                return not_in_version("UpdateFeaturesRequest.ValidateOnly", version);
             }
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -110,37 +103,23 @@ pub mod request {
             if version <= 0 {
                 writer.bool(self.allow_downgrade);
             } else if self.allow_downgrade {
-                return Err(EncodeError::NotInVersion {
-                    field: "FeatureUpdateKey.AllowDowngrade",
-                    version,
-                });
+                return not_in_version("FeatureUpdateKey.AllowDowngrade", version);
             }
             if version >= 1 {
                 writer.i8(self.upgrade_type);
             } else if self.upgrade_type != 1 {
-                return Err(EncodeError::NotInVersion {
-                    field: "FeatureUpdateKey.UpgradeType",
-                    version,
-                });
+                return not_in_version("FeatureUpdateKey.UpgradeType", version);
             }
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for UpdateFeaturesRequest {
-        const NAME: &'static str = "UpdateFeaturesRequest";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 2;
-    }
+    impl_message!(UpdateFeaturesRequest, 0..=2);
 }
 
 pub mod response {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `UpdateFeaturesResponse`, versions 0-2.
     #[derive(Clone, Debug, PartialEq)]
@@ -197,7 +176,7 @@ pub mod response {
                     version,
                 )?;
             }
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -242,16 +221,12 @@ pub mod response {
                 true,
                 self.error_message.as_ref(),
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for UpdateFeaturesResponse {
-        const NAME: &'static str = "UpdateFeaturesResponse";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 2;
-    }
+    impl_message!(UpdateFeaturesResponse, 0..=2);
 }
 
 impl crate::Request for UpdateFeaturesRequest {

@@ -4,11 +4,7 @@ pub use request::{KRaftVersionFeature, Listener, UpdateRaftVoterRequest};
 pub use response::{CurrentLeader, UpdateRaftVoterResponse};
 
 pub mod request {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `UpdateRaftVoterRequest`, versions 0.
     #[derive(Clone, Debug, PartialEq)]
@@ -70,7 +66,7 @@ pub mod request {
                 version,
             )?;
             self.kraft_version_feature.write(writer, version)?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -100,7 +96,7 @@ pub mod request {
             writer.text("Listener.Name", true, &self.name)?;
             writer.text("Listener.Host", true, &self.host)?;
             writer.u16(self.port);
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -126,24 +122,16 @@ pub mod request {
         fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
             writer.i16(self.min_supported_version);
             writer.i16(self.max_supported_version);
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for UpdateRaftVoterRequest {
-        const NAME: &'static str = "UpdateRaftVoterRequest";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 0;
-    }
+    impl_message!(UpdateRaftVoterRequest, 0..=0);
 }
 
 pub mod response {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `UpdateRaftVoterResponse`, versions 0.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -225,16 +213,12 @@ pub mod response {
             writer.i32(self.leader_epoch);
             writer.text("CurrentLeader.Host", true, &self.host)?;
             writer.i32(self.port);
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for UpdateRaftVoterResponse {
-        const NAME: &'static str = "UpdateRaftVoterResponse";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 0;
-    }
+    impl_message!(UpdateRaftVoterResponse, 0..=0);
 }
 
 impl crate::Request for UpdateRaftVoterRequest {

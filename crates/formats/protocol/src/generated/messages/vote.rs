@@ -4,11 +4,7 @@ pub use request::VoteRequest;
 pub use response::{NodeEndpoint, VoteResponse};
 
 pub mod request {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `VoteRequest`, versions 0-2.
     #[derive(Clone, Debug, PartialEq)]
@@ -49,7 +45,7 @@ pub mod request {
                 writer.i32(self.voter_id);
             }
             writer.structs("VoteRequest.Topics", true, &self.topics, version)?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -75,7 +71,7 @@ pub mod request {
         fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
             writer.text("TopicData.TopicName", true, &self.topic_name)?;
             writer.structs("TopicData.Partitions", true, &self.partitions, version)?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -109,8 +105,6 @@ pub mod request {
             value.replica_id = reader.i32("PartitionData.ReplicaId")?;
             if version >= 1 {
                 value.replica_directory_id = reader.uuid("PartitionData.ReplicaDirectoryId")?;
-            }
-            if version >= 1 {
                 value.voter_directory_id = reader.uuid("PartitionData.VoterDirectoryId")?;
             }
             value.last_offset_epoch = reader.i32("PartitionData.LastOffsetEpoch")?;
@@ -128,8 +122,6 @@ pub mod request {
             writer.i32(self.replica_id);
             if version >= 1 {
                 writer.uuid(self.replica_directory_id);
-            }
-            if version >= 1 {
                 writer.uuid(self.voter_directory_id);
             }
             writer.i32(self.last_offset_epoch);
@@ -137,29 +129,18 @@ pub mod request {
             if version >= 2 {
                 writer.bool(self.pre_vote);
             } else if self.pre_vote {
-                return Err(EncodeError::NotInVersion {
-                    field: "PartitionData.PreVote",
-                    version,
-                });
+                return not_in_version("PartitionData.PreVote", version);
             }
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for VoteRequest {
-        const NAME: &'static str = "VoteRequest";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 2;
-    }
+    impl_message!(VoteRequest, 0..=2);
 }
 
 pub mod response {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `VoteResponse`, versions 0-2.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -194,10 +175,7 @@ pub mod response {
             writer.i16(self.error_code);
             writer.structs("VoteResponse.Topics", true, &self.topics, version)?;
             if !(version >= 1) && !self.node_endpoints.is_empty() {
-                return Err(EncodeError::NotInVersion {
-                    field: "VoteResponse.NodeEndpoints",
-                    version,
-                });
+                return not_in_version("VoteResponse.NodeEndpoints", version);
             }
             let count = writer.begin_tags();
             if version >= 1 && !self.node_endpoints.is_empty() {
@@ -236,7 +214,7 @@ pub mod response {
         fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
             writer.text("TopicData.TopicName", true, &self.topic_name)?;
             writer.structs("TopicData.Partitions", true, &self.partitions, version)?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -274,7 +252,7 @@ pub mod response {
             writer.i32(self.leader_id);
             writer.i32(self.leader_epoch);
             writer.bool(self.vote_granted);
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -304,16 +282,12 @@ pub mod response {
             writer.i32(self.node_id);
             writer.text("NodeEndpoint.Host", true, &self.host)?;
             writer.u16(self.port);
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for VoteResponse {
-        const NAME: &'static str = "VoteResponse";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 2;
-    }
+    impl_message!(VoteResponse, 0..=2);
 }
 
 impl crate::Request for VoteRequest {

@@ -4,11 +4,7 @@ pub use request::{PartitionData, StateBatch, WriteShareGroupStateRequest, WriteS
 pub use response::{PartitionResult, WriteShareGroupStateResponse, WriteStateResult};
 
 pub mod request {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `WriteShareGroupStateRequest`, versions 0-1.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -37,7 +33,7 @@ pub mod request {
                 &self.topics,
                 version,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -63,7 +59,7 @@ pub mod request {
         fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
             writer.uuid(self.topic_id);
             writer.structs("WriteStateData.Partitions", true, &self.partitions, version)?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -129,7 +125,7 @@ pub mod request {
                 &self.state_batches,
                 version,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -163,24 +159,16 @@ pub mod request {
             writer.i64(self.last_offset);
             writer.i8(self.delivery_state);
             writer.i16(self.delivery_count);
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for WriteShareGroupStateRequest {
-        const NAME: &'static str = "WriteShareGroupStateRequest";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 1;
-    }
+    impl_message!(WriteShareGroupStateRequest, 0..=1);
 }
 
 pub mod response {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `WriteShareGroupStateResponse`, versions 0-1.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -205,7 +193,7 @@ pub mod response {
                 &self.results,
                 version,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -236,7 +224,7 @@ pub mod response {
                 &self.partitions,
                 version,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -270,16 +258,12 @@ pub mod response {
                 true,
                 self.error_message.as_ref(),
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for WriteShareGroupStateResponse {
-        const NAME: &'static str = "WriteShareGroupStateResponse";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 1;
-    }
+    impl_message!(WriteShareGroupStateResponse, 0..=1);
 }
 
 impl crate::Request for WriteShareGroupStateRequest {

@@ -7,11 +7,7 @@ pub use response::{
 };
 
 pub mod request {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `WriteTxnMarkersRequest`, versions 1-2.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -35,7 +31,7 @@ pub mod request {
                 &self.markers,
                 version,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -81,7 +77,7 @@ pub mod request {
             if version >= 2 {
                 writer.i8(self.transaction_version);
             }
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -112,24 +108,16 @@ pub mod request {
                 true,
                 &self.partition_indexes,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for WriteTxnMarkersRequest {
-        const NAME: &'static str = "WriteTxnMarkersRequest";
-        const LOWEST_VERSION: i16 = 1;
-        const HIGHEST_VERSION: i16 = 2;
-    }
+    impl_message!(WriteTxnMarkersRequest, 1..=2);
 }
 
 pub mod response {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `WriteTxnMarkersResponse`, versions 1-2.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -153,7 +141,7 @@ pub mod response {
                 &self.markers,
                 version,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -184,7 +172,7 @@ pub mod response {
                 &self.topics,
                 version,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -216,7 +204,7 @@ pub mod response {
                 &self.partitions,
                 version,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -243,16 +231,12 @@ pub mod response {
         fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
             writer.i32(self.partition_index);
             writer.i16(self.error_code);
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for WriteTxnMarkersResponse {
-        const NAME: &'static str = "WriteTxnMarkersResponse";
-        const LOWEST_VERSION: i16 = 1;
-        const HIGHEST_VERSION: i16 = 2;
-    }
+    impl_message!(WriteTxnMarkersResponse, 1..=2);
 }
 
 impl crate::Request for WriteTxnMarkersRequest {

@@ -4,11 +4,7 @@ pub use consumer_protocol_assignment::ConsumerProtocolAssignment;
 pub use consumer_protocol_subscription::ConsumerProtocolSubscription;
 
 pub mod consumer_protocol_subscription {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `ConsumerProtocolSubscription`, versions 0-3.
     #[derive(Clone, Debug, PartialEq)]
@@ -114,19 +110,11 @@ pub mod consumer_protocol_subscription {
         }
     }
 
-    impl Message for ConsumerProtocolSubscription {
-        const NAME: &'static str = "ConsumerProtocolSubscription";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 3;
-    }
+    impl_message!(ConsumerProtocolSubscription, 0..=3);
 }
 
 pub mod consumer_protocol_assignment {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `ConsumerProtocolAssignment`, versions 0-3.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -191,9 +179,5 @@ pub mod consumer_protocol_assignment {
         }
     }
 
-    impl Message for ConsumerProtocolAssignment {
-        const NAME: &'static str = "ConsumerProtocolAssignment";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 3;
-    }
+    impl_message!(ConsumerProtocolAssignment, 0..=3);
 }

@@ -9,11 +9,7 @@ pub use snapshot_header_record::SnapshotHeaderRecord;
 pub use voters_record::{Endpoint, KRaftVersionFeature, VotersRecord};
 
 pub mod control_record_type_schema {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `ControlRecordTypeSchema`, versions 0.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -35,19 +31,11 @@ pub mod control_record_type_schema {
         }
     }
 
-    impl Message for ControlRecordTypeSchema {
-        const NAME: &'static str = "ControlRecordTypeSchema";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 0;
-    }
+    impl_message!(ControlRecordTypeSchema, 0..=0);
 }
 
 pub mod end_txn_marker {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `EndTxnMarker`, versions 0.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -69,19 +57,11 @@ pub mod end_txn_marker {
         }
     }
 
-    impl Message for EndTxnMarker {
-        const NAME: &'static str = "EndTxnMarker";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 0;
-    }
+    impl_message!(EndTxnMarker, 0..=0);
 }
 
 pub mod leader_change_message {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `LeaderChangeMessage`, versions 0-1.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -118,7 +98,7 @@ pub mod leader_change_message {
                 &self.granting_voters,
                 version,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -148,29 +128,18 @@ pub mod leader_change_message {
             if version >= 1 {
                 writer.uuid(self.voter_directory_id);
             } else if !self.voter_directory_id.is_zero() {
-                return Err(EncodeError::NotInVersion {
-                    field: "Voter.VoterDirectoryId",
-                    version,
-                });
+                return not_in_version("Voter.VoterDirectoryId", version);
             }
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for LeaderChangeMessage {
-        const NAME: &'static str = "LeaderChangeMessage";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 1;
-    }
+    impl_message!(LeaderChangeMessage, 0..=1);
 }
 
 pub mod snapshot_header_record {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `SnapshotHeaderRecord`, versions 0.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -194,24 +163,16 @@ pub mod snapshot_header_record {
         fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
             writer.i16(self.version);
             writer.i64(self.last_contained_log_timestamp);
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for SnapshotHeaderRecord {
-        const NAME: &'static str = "SnapshotHeaderRecord";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 0;
-    }
+    impl_message!(SnapshotHeaderRecord, 0..=0);
 }
 
 pub mod snapshot_footer_record {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `SnapshotFooterRecord`, versions 0.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -230,24 +191,16 @@ pub mod snapshot_footer_record {
 
         fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
             writer.i16(self.version);
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for SnapshotFooterRecord {
-        const NAME: &'static str = "SnapshotFooterRecord";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 0;
-    }
+    impl_message!(SnapshotFooterRecord, 0..=0);
 }
 
 pub mod kraft_version_record {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `KRaftVersionRecord`, versions 0.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -270,24 +223,16 @@ pub mod kraft_version_record {
         fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
             writer.i16(self.version);
             writer.i16(self.kraft_version);
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for KRaftVersionRecord {
-        const NAME: &'static str = "KRaftVersionRecord";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 0;
-    }
+    impl_message!(KRaftVersionRecord, 0..=0);
 }
 
 pub mod voters_record {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `VotersRecord`, versions 0.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -310,7 +255,7 @@ pub mod voters_record {
         fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
             writer.i16(self.version);
             writer.structs("VotersRecord.Voters", true, &self.voters, version)?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -344,7 +289,7 @@ pub mod voters_record {
             writer.uuid(self.voter_directory_id);
             writer.structs("Voter.Endpoints", true, &self.endpoints, version)?;
             self.kraft_version_feature.write(writer, version)?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -374,7 +319,7 @@ pub mod voters_record {
             writer.text("Endpoint.Name", true, &self.name)?;
             writer.text("Endpoint.Host", true, &self.host)?;
             writer.u16(self.port);
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -400,14 +345,10 @@ pub mod voters_record {
         fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
             writer.i16(self.min_supported_version);
             writer.i16(self.max_supported_version);
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for VotersRecord {
-        const NAME: &'static str = "VotersRecord";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 0;
-    }
+    impl_message!(VotersRecord, 0..=0);
 }

@@ -3,11 +3,7 @@
 pub use default_principal_data::DefaultPrincipalData;
 
 pub mod default_principal_data {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `DefaultPrincipalData`, versions 0.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -34,14 +30,10 @@ pub mod default_principal_data {
             writer.text("DefaultPrincipalData.Type", true, &self.r#type)?;
             writer.text("DefaultPrincipalData.Name", true, &self.name)?;
             writer.bool(self.token_authenticated);
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for DefaultPrincipalData {
-        const NAME: &'static str = "DefaultPrincipalData";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 0;
-    }
+    impl_message!(DefaultPrincipalData, 0..=0);
 }

@@ -4,11 +4,7 @@ pub use key::ConsumerGroupCurrentMemberAssignmentKey;
 pub use value::{ConsumerGroupCurrentMemberAssignmentValue, TopicPartitions};
 
 pub mod key {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `ConsumerGroupCurrentMemberAssignmentKey`, versions 0.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -44,19 +40,11 @@ pub mod key {
         }
     }
 
-    impl Message for ConsumerGroupCurrentMemberAssignmentKey {
-        const NAME: &'static str = "ConsumerGroupCurrentMemberAssignmentKey";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 0;
-    }
+    impl_message!(ConsumerGroupCurrentMemberAssignmentKey, 0..=0);
 }
 
 pub mod value {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `ConsumerGroupCurrentMemberAssignmentValue`, versions 0.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -113,7 +101,7 @@ pub mod value {
                 &self.partitions_pending_revocation,
                 version,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -179,9 +167,5 @@ pub mod value {
         }
     }
 
-    impl Message for ConsumerGroupCurrentMemberAssignmentValue {
-        const NAME: &'static str = "ConsumerGroupCurrentMemberAssignmentValue";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 0;
-    }
+    impl_message!(ConsumerGroupCurrentMemberAssignmentValue, 0..=0);
 }

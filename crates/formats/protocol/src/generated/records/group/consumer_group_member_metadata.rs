@@ -4,11 +4,7 @@ pub use key::ConsumerGroupMemberMetadataKey;
 pub use value::{ClassicMemberMetadata, ClassicProtocol, ConsumerGroupMemberMetadataValue};
 
 pub mod key {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `ConsumerGroupMemberMetadataKey`, versions 0.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -42,19 +38,11 @@ pub mod key {
         }
     }
 
-    impl Message for ConsumerGroupMemberMetadataKey {
-        const NAME: &'static str = "ConsumerGroupMemberMetadataKey";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 0;
-    }
+    impl_message!(ConsumerGroupMemberMetadataKey, 0..=0);
 }
 
 pub mod value {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `ConsumerGroupMemberMetadataValue`, versions 0.
     #[derive(Clone, Debug, PartialEq)]
@@ -207,7 +195,7 @@ pub mod value {
                 &self.supported_protocols,
                 version,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -233,14 +221,10 @@ pub mod value {
         fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
             writer.text("ClassicProtocol.Name", true, &self.name)?;
             writer.bytes("ClassicProtocol.Metadata", true, &self.metadata)?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for ConsumerGroupMemberMetadataValue {
-        const NAME: &'static str = "ConsumerGroupMemberMetadataValue";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 0;
-    }
+    impl_message!(ConsumerGroupMemberMetadataValue, 0..=0);
 }

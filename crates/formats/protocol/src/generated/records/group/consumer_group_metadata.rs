@@ -4,11 +4,7 @@ pub use key::ConsumerGroupMetadataKey;
 pub use value::ConsumerGroupMetadataValue;
 
 pub mod key {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `ConsumerGroupMetadataKey`, versions 0.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -30,19 +26,11 @@ pub mod key {
         }
     }
 
-    impl Message for ConsumerGroupMetadataKey {
-        const NAME: &'static str = "ConsumerGroupMetadataKey";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 0;
-    }
+    impl_message!(ConsumerGroupMetadataKey, 0..=0);
 }
 
 pub mod value {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `ConsumerGroupMetadataValue`, versions 0.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -83,9 +71,5 @@ pub mod value {
         }
     }
 
-    impl Message for ConsumerGroupMetadataValue {
-        const NAME: &'static str = "ConsumerGroupMetadataValue";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 0;
-    }
+    impl_message!(ConsumerGroupMetadataValue, 0..=0);
 }

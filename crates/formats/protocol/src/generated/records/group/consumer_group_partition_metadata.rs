@@ -4,11 +4,7 @@ pub use key::ConsumerGroupPartitionMetadataKey;
 pub use value::{ConsumerGroupPartitionMetadataValue, PartitionMetadata, TopicMetadata};
 
 pub mod key {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `ConsumerGroupPartitionMetadataKey`, versions 0.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -34,19 +30,11 @@ pub mod key {
         }
     }
 
-    impl Message for ConsumerGroupPartitionMetadataKey {
-        const NAME: &'static str = "ConsumerGroupPartitionMetadataKey";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 0;
-    }
+    impl_message!(ConsumerGroupPartitionMetadataKey, 0..=0);
 }
 
 pub mod value {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `ConsumerGroupPartitionMetadataValue`, versions 0.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -75,7 +63,7 @@ pub mod value {
                 &self.topics,
                 version,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -115,7 +103,7 @@ pub mod value {
                 &self.partition_metadata,
                 version,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -141,14 +129,10 @@ pub mod value {
         fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
             writer.i32(self.partition);
             writer.values("PartitionMetadata.Racks", true, &self.racks)?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for ConsumerGroupPartitionMetadataValue {
-        const NAME: &'static str = "ConsumerGroupPartitionMetadataValue";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 0;
-    }
+    impl_message!(ConsumerGroupPartitionMetadataValue, 0..=0);
 }

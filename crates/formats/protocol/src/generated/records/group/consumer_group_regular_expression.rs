@@ -4,11 +4,7 @@ pub use key::ConsumerGroupRegularExpressionKey;
 pub use value::ConsumerGroupRegularExpressionValue;
 
 pub mod key {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `ConsumerGroupRegularExpressionKey`, versions 0.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -43,19 +39,11 @@ pub mod key {
         }
     }
 
-    impl Message for ConsumerGroupRegularExpressionKey {
-        const NAME: &'static str = "ConsumerGroupRegularExpressionKey";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 0;
-    }
+    impl_message!(ConsumerGroupRegularExpressionKey, 0..=0);
 }
 
 pub mod value {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `ConsumerGroupRegularExpressionValue`, versions 0.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -86,14 +74,10 @@ pub mod value {
             )?;
             writer.i64(self.version);
             writer.i64(self.timestamp);
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for ConsumerGroupRegularExpressionValue {
-        const NAME: &'static str = "ConsumerGroupRegularExpressionValue";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 0;
-    }
+    impl_message!(ConsumerGroupRegularExpressionValue, 0..=0);
 }

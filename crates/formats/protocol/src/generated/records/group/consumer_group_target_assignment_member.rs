@@ -4,11 +4,7 @@ pub use key::ConsumerGroupTargetAssignmentMemberKey;
 pub use value::{ConsumerGroupTargetAssignmentMemberValue, TopicPartition};
 
 pub mod key {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `ConsumerGroupTargetAssignmentMemberKey`, versions 0.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -44,19 +40,11 @@ pub mod key {
         }
     }
 
-    impl Message for ConsumerGroupTargetAssignmentMemberKey {
-        const NAME: &'static str = "ConsumerGroupTargetAssignmentMemberKey";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 0;
-    }
+    impl_message!(ConsumerGroupTargetAssignmentMemberKey, 0..=0);
 }
 
 pub mod value {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `ConsumerGroupTargetAssignmentMemberValue`, versions 0.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -85,7 +73,7 @@ pub mod value {
                 &self.topic_partitions,
                 version,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -111,14 +99,10 @@ pub mod value {
         fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
             writer.uuid(self.topic_id);
             writer.values("TopicPartition.Partitions", true, &self.partitions)?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for ConsumerGroupTargetAssignmentMemberValue {
-        const NAME: &'static str = "ConsumerGroupTargetAssignmentMemberValue";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 0;
-    }
+    impl_message!(ConsumerGroupTargetAssignmentMemberValue, 0..=0);
 }

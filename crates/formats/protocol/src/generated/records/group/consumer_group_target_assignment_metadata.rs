@@ -4,11 +4,7 @@ pub use key::ConsumerGroupTargetAssignmentMetadataKey;
 pub use value::ConsumerGroupTargetAssignmentMetadataValue;
 
 pub mod key {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `ConsumerGroupTargetAssignmentMetadataKey`, versions 0.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -35,19 +31,11 @@ pub mod key {
         }
     }
 
-    impl Message for ConsumerGroupTargetAssignmentMetadataKey {
-        const NAME: &'static str = "ConsumerGroupTargetAssignmentMetadataKey";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 0;
-    }
+    impl_message!(ConsumerGroupTargetAssignmentMetadataKey, 0..=0);
 }
 
 pub mod value {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `ConsumerGroupTargetAssignmentMetadataValue`, versions 0.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -89,9 +77,5 @@ pub mod value {
         }
     }
 
-    impl Message for ConsumerGroupTargetAssignmentMetadataValue {
-        const NAME: &'static str = "ConsumerGroupTargetAssignmentMetadataValue";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 0;
-    }
+    impl_message!(ConsumerGroupTargetAssignmentMetadataValue, 0..=0);
 }

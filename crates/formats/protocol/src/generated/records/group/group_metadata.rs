@@ -4,11 +4,7 @@ pub use key::GroupMetadataKey;
 pub use value::{GroupMetadataValue, MemberMetadata};
 
 pub mod key {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `GroupMetadataKey`, versions 0.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -30,19 +26,11 @@ pub mod key {
         }
     }
 
-    impl Message for GroupMetadataKey {
-        const NAME: &'static str = "GroupMetadataKey";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 0;
-    }
+    impl_message!(GroupMetadataKey, 0..=0);
 }
 
 pub mod value {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `GroupMetadataValue`, versions 0-4.
     #[derive(Clone, Debug, PartialEq)]
@@ -87,9 +75,7 @@ pub mod value {
                     reader.i64("GroupMetadataValue.currentStateTimestamp")?;
             }
             value.members = reader.structs("GroupMetadataValue.members", flexible, 15, version)?;
-            if flexible {
-                reader.skip_tags("GroupMetadataValue")?;
-            }
+            reader.skip_tags_if(flexible, "GroupMetadataValue")?;
             Ok(value)
         }
 
@@ -116,9 +102,7 @@ pub mod value {
                 &self.members,
                 version,
             )?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
@@ -176,9 +160,7 @@ pub mod value {
             value.session_timeout = reader.i32("MemberMetadata.sessionTimeout")?;
             value.subscription = reader.bytes("MemberMetadata.subscription", flexible)?;
             value.assignment = reader.bytes("MemberMetadata.assignment", flexible)?;
-            if flexible {
-                reader.skip_tags("MemberMetadata")?;
-            }
+            reader.skip_tags_if(flexible, "MemberMetadata")?;
             Ok(value)
         }
 
@@ -200,16 +182,10 @@ pub mod value {
             writer.i32(self.session_timeout);
             writer.bytes("MemberMetadata.subscription", flexible, &self.subscription)?;
             writer.bytes("MemberMetadata.assignment", flexible, &self.assignment)?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
 
-    impl Message for GroupMetadataValue {
-        const NAME: &'static str = "GroupMetadataValue";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 4;
-    }
+    impl_message!(GroupMetadataValue, 0..=4);
 }

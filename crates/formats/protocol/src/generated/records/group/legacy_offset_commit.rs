@@ -4,11 +4,7 @@ pub use key::LegacyOffsetCommitKey;
 pub use value::LegacyOffsetCommitValue;
 
 pub mod key {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `LegacyOffsetCommitKey`, versions 0.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -38,19 +34,11 @@ pub mod key {
         }
     }
 
-    impl Message for LegacyOffsetCommitKey {
-        const NAME: &'static str = "LegacyOffsetCommitKey";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 0;
-    }
+    impl_message!(LegacyOffsetCommitKey, 0..=0);
 }
 
 pub mod value {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `LegacyOffsetCommitValue`, versions 0.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -80,9 +68,5 @@ pub mod value {
         }
     }
 
-    impl Message for LegacyOffsetCommitValue {
-        const NAME: &'static str = "LegacyOffsetCommitValue";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 0;
-    }
+    impl_message!(LegacyOffsetCommitValue, 0..=0);
 }

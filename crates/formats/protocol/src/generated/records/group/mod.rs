@@ -1,48 +1,26 @@
 //! Records of __consumer_offsets.
 
-/// Record type 8 of __consumer_offsets.
 pub mod consumer_group_current_member_assignment;
-/// Record type 5 of __consumer_offsets.
 pub mod consumer_group_member_metadata;
-/// Record type 3 of __consumer_offsets.
 pub mod consumer_group_metadata;
-/// Record type 4 of __consumer_offsets.
 pub mod consumer_group_partition_metadata;
-/// Record type 16 of __consumer_offsets.
 pub mod consumer_group_regular_expression;
-/// Record type 7 of __consumer_offsets.
 pub mod consumer_group_target_assignment_member;
-/// Record type 6 of __consumer_offsets.
 pub mod consumer_group_target_assignment_metadata;
-/// Record type 2 of __consumer_offsets.
 pub mod group_metadata;
-/// Record type 0 of __consumer_offsets.
 pub mod legacy_offset_commit;
-/// Record type 1 of __consumer_offsets.
 pub mod offset_commit;
-/// Record type 14 of __consumer_offsets.
 pub mod share_group_current_member_assignment;
-/// Record type 10 of __consumer_offsets.
 pub mod share_group_member_metadata;
-/// Record type 11 of __consumer_offsets.
 pub mod share_group_metadata;
-/// Record type 15 of __consumer_offsets.
 pub mod share_group_state_partition_metadata;
-/// Record type 13 of __consumer_offsets.
 pub mod share_group_target_assignment_member;
-/// Record type 12 of __consumer_offsets.
 pub mod share_group_target_assignment_metadata;
-/// Record type 22 of __consumer_offsets.
 pub mod streams_group_current_member_assignment;
-/// Record type 19 of __consumer_offsets.
 pub mod streams_group_member_metadata;
-/// Record type 17 of __consumer_offsets.
 pub mod streams_group_metadata;
-/// Record type 21 of __consumer_offsets.
 pub mod streams_group_target_assignment_member;
-/// Record type 20 of __consumer_offsets.
 pub mod streams_group_target_assignment_metadata;
-/// Record type 23 of __consumer_offsets.
 pub mod streams_group_topology;
 use bytes::Bytes;
 use codec::{DecodeError, EncodeError, Message, Problem, Reader};

@@ -4,11 +4,7 @@ pub use key::OffsetCommitKey;
 pub use value::OffsetCommitValue;
 
 pub mod key {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `OffsetCommitKey`, versions 0.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -38,19 +34,11 @@ pub mod key {
         }
     }
 
-    impl Message for OffsetCommitKey {
-        const NAME: &'static str = "OffsetCommitKey";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 0;
-    }
+    impl_message!(OffsetCommitKey, 0..=0);
 }
 
 pub mod value {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `OffsetCommitValue`, versions 0-4.
     #[derive(Clone, Debug, PartialEq)]
@@ -130,9 +118,5 @@ pub mod value {
         }
     }
 
-    impl Message for OffsetCommitValue {
-        const NAME: &'static str = "OffsetCommitValue";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 4;
-    }
+    impl_message!(OffsetCommitValue, 0..=4);
 }

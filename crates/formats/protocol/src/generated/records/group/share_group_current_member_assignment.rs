@@ -4,11 +4,7 @@ pub use key::ShareGroupCurrentMemberAssignmentKey;
 pub use value::{ShareGroupCurrentMemberAssignmentValue, TopicPartitions};
 
 pub mod key {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `ShareGroupCurrentMemberAssignmentKey`, versions 0.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -43,19 +39,11 @@ pub mod key {
         }
     }
 
-    impl Message for ShareGroupCurrentMemberAssignmentKey {
-        const NAME: &'static str = "ShareGroupCurrentMemberAssignmentKey";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 0;
-    }
+    impl_message!(ShareGroupCurrentMemberAssignmentKey, 0..=0);
 }
 
 pub mod value {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `ShareGroupCurrentMemberAssignmentValue`, versions 0.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -98,7 +86,7 @@ pub mod value {
                 &self.assigned_partitions,
                 version,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -124,14 +112,10 @@ pub mod value {
         fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
             writer.uuid(self.topic_id);
             writer.values("TopicPartitions.Partitions", true, &self.partitions)?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for ShareGroupCurrentMemberAssignmentValue {
-        const NAME: &'static str = "ShareGroupCurrentMemberAssignmentValue";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 0;
-    }
+    impl_message!(ShareGroupCurrentMemberAssignmentValue, 0..=0);
 }

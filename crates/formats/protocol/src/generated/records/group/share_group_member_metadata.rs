@@ -4,11 +4,7 @@ pub use key::ShareGroupMemberMetadataKey;
 pub use value::ShareGroupMemberMetadataValue;
 
 pub mod key {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `ShareGroupMemberMetadataKey`, versions 0.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -38,19 +34,11 @@ pub mod key {
         }
     }
 
-    impl Message for ShareGroupMemberMetadataKey {
-        const NAME: &'static str = "ShareGroupMemberMetadataKey";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 0;
-    }
+    impl_message!(ShareGroupMemberMetadataKey, 0..=0);
 }
 
 pub mod value {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `ShareGroupMemberMetadataValue`, versions 0.
     #[derive(Clone, Debug, PartialEq)]
@@ -109,14 +97,10 @@ pub mod value {
                 true,
                 &self.subscribed_topic_names,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for ShareGroupMemberMetadataValue {
-        const NAME: &'static str = "ShareGroupMemberMetadataValue";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 0;
-    }
+    impl_message!(ShareGroupMemberMetadataValue, 0..=0);
 }

@@ -4,11 +4,7 @@ pub use key::ShareGroupMetadataKey;
 pub use value::ShareGroupMetadataValue;
 
 pub mod key {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `ShareGroupMetadataKey`, versions 0.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -30,19 +26,11 @@ pub mod key {
         }
     }
 
-    impl Message for ShareGroupMetadataKey {
-        const NAME: &'static str = "ShareGroupMetadataKey";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 0;
-    }
+    impl_message!(ShareGroupMetadataKey, 0..=0);
 }
 
 pub mod value {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `ShareGroupMetadataValue`, versions 0.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -65,14 +53,10 @@ pub mod value {
         fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
             writer.i32(self.epoch);
             writer.i64(self.metadata_hash);
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for ShareGroupMetadataValue {
-        const NAME: &'static str = "ShareGroupMetadataValue";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 0;
-    }
+    impl_message!(ShareGroupMetadataValue, 0..=0);
 }

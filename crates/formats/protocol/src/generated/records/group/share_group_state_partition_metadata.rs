@@ -4,11 +4,7 @@ pub use key::ShareGroupStatePartitionMetadataKey;
 pub use value::{ShareGroupStatePartitionMetadataValue, TopicInfo, TopicPartitionsInfo};
 
 pub mod key {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `ShareGroupStatePartitionMetadataKey`, versions 0.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -34,19 +30,11 @@ pub mod key {
         }
     }
 
-    impl Message for ShareGroupStatePartitionMetadataKey {
-        const NAME: &'static str = "ShareGroupStatePartitionMetadataKey";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 0;
-    }
+    impl_message!(ShareGroupStatePartitionMetadataKey, 0..=0);
 }
 
 pub mod value {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `ShareGroupStatePartitionMetadataValue`, versions 0.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -103,7 +91,7 @@ pub mod value {
                 &self.deleting_topics,
                 version,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -133,7 +121,7 @@ pub mod value {
             writer.uuid(self.topic_id);
             writer.text("TopicPartitionsInfo.TopicName", true, &self.topic_name)?;
             writer.values("TopicPartitionsInfo.Partitions", true, &self.partitions)?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -159,14 +147,10 @@ pub mod value {
         fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
             writer.uuid(self.topic_id);
             writer.text("TopicInfo.TopicName", true, &self.topic_name)?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for ShareGroupStatePartitionMetadataValue {
-        const NAME: &'static str = "ShareGroupStatePartitionMetadataValue";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 0;
-    }
+    impl_message!(ShareGroupStatePartitionMetadataValue, 0..=0);
 }

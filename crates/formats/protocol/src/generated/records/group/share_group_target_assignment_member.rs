@@ -4,11 +4,7 @@ pub use key::ShareGroupTargetAssignmentMemberKey;
 pub use value::{ShareGroupTargetAssignmentMemberValue, TopicPartition};
 
 pub mod key {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `ShareGroupTargetAssignmentMemberKey`, versions 0.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -42,19 +38,11 @@ pub mod key {
         }
     }
 
-    impl Message for ShareGroupTargetAssignmentMemberKey {
-        const NAME: &'static str = "ShareGroupTargetAssignmentMemberKey";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 0;
-    }
+    impl_message!(ShareGroupTargetAssignmentMemberKey, 0..=0);
 }
 
 pub mod value {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `ShareGroupTargetAssignmentMemberValue`, versions 0.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -83,7 +71,7 @@ pub mod value {
                 &self.topic_partitions,
                 version,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -109,14 +97,10 @@ pub mod value {
         fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
             writer.uuid(self.topic_id);
             writer.values("TopicPartition.Partitions", true, &self.partitions)?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for ShareGroupTargetAssignmentMemberValue {
-        const NAME: &'static str = "ShareGroupTargetAssignmentMemberValue";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 0;
-    }
+    impl_message!(ShareGroupTargetAssignmentMemberValue, 0..=0);
 }

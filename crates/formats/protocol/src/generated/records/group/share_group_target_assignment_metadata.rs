@@ -4,11 +4,7 @@ pub use key::ShareGroupTargetAssignmentMetadataKey;
 pub use value::ShareGroupTargetAssignmentMetadataValue;
 
 pub mod key {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `ShareGroupTargetAssignmentMetadataKey`, versions 0.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -34,19 +30,11 @@ pub mod key {
         }
     }
 
-    impl Message for ShareGroupTargetAssignmentMetadataKey {
-        const NAME: &'static str = "ShareGroupTargetAssignmentMetadataKey";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 0;
-    }
+    impl_message!(ShareGroupTargetAssignmentMetadataKey, 0..=0);
 }
 
 pub mod value {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `ShareGroupTargetAssignmentMetadataValue`, versions 0.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -88,9 +76,5 @@ pub mod value {
         }
     }
 
-    impl Message for ShareGroupTargetAssignmentMetadataValue {
-        const NAME: &'static str = "ShareGroupTargetAssignmentMetadataValue";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 0;
-    }
+    impl_message!(ShareGroupTargetAssignmentMetadataValue, 0..=0);
 }

@@ -4,11 +4,7 @@ pub use key::StreamsGroupCurrentMemberAssignmentKey;
 pub use value::{StreamsGroupCurrentMemberAssignmentValue, TaskIds};
 
 pub mod key {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `StreamsGroupCurrentMemberAssignmentKey`, versions 0.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -44,19 +40,11 @@ pub mod key {
         }
     }
 
-    impl Message for StreamsGroupCurrentMemberAssignmentKey {
-        const NAME: &'static str = "StreamsGroupCurrentMemberAssignmentKey";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 0;
-    }
+    impl_message!(StreamsGroupCurrentMemberAssignmentKey, 0..=0);
 }
 
 pub mod value {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `StreamsGroupCurrentMemberAssignmentValue`, versions 0.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -169,7 +157,7 @@ pub mod value {
                 &self.warmup_tasks_pending_revocation,
                 version,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -235,9 +223,5 @@ pub mod value {
         }
     }
 
-    impl Message for StreamsGroupCurrentMemberAssignmentValue {
-        const NAME: &'static str = "StreamsGroupCurrentMemberAssignmentValue";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 0;
-    }
+    impl_message!(StreamsGroupCurrentMemberAssignmentValue, 0..=0);
 }

@@ -4,11 +4,7 @@ pub use key::StreamsGroupMemberMetadataKey;
 pub use value::{Endpoint, KeyValue, StreamsGroupMemberMetadataValue};
 
 pub mod key {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `StreamsGroupMemberMetadataKey`, versions 0.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -42,19 +38,11 @@ pub mod key {
         }
     }
 
-    impl Message for StreamsGroupMemberMetadataKey {
-        const NAME: &'static str = "StreamsGroupMemberMetadataKey";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 0;
-    }
+    impl_message!(StreamsGroupMemberMetadataKey, 0..=0);
 }
 
 pub mod value {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `StreamsGroupMemberMetadataValue`, versions 0.
     #[derive(Clone, Debug, PartialEq)]
@@ -156,7 +144,7 @@ pub mod value {
                 &self.client_tags,
                 version,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -182,7 +170,7 @@ pub mod value {
         fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
             writer.text("Endpoint.Host", true, &self.host)?;
             writer.u16(self.port);
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -208,14 +196,10 @@ pub mod value {
         fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
             writer.text("KeyValue.Key", true, &self.key)?;
             writer.text("KeyValue.Value", true, &self.value)?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for StreamsGroupMemberMetadataValue {
-        const NAME: &'static str = "StreamsGroupMemberMetadataValue";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 0;
-    }
+    impl_message!(StreamsGroupMemberMetadataValue, 0..=0);
 }

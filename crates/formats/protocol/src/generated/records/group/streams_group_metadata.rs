@@ -4,11 +4,7 @@ pub use key::StreamsGroupMetadataKey;
 pub use value::{LastAssignmentConfig, StreamsGroupMetadataValue};
 
 pub mod key {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `StreamsGroupMetadataKey`, versions 0.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -30,19 +26,11 @@ pub mod key {
         }
     }
 
-    impl Message for StreamsGroupMetadataKey {
-        const NAME: &'static str = "StreamsGroupMetadataKey";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 0;
-    }
+    impl_message!(StreamsGroupMetadataKey, 0..=0);
 }
 
 pub mod value {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `StreamsGroupMetadataValue`, versions 0.
     #[derive(Clone, Debug, PartialEq)]
@@ -167,14 +155,10 @@ pub mod value {
         fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
             writer.text("LastAssignmentConfig.Key", true, &self.key)?;
             writer.text("LastAssignmentConfig.Value", true, &self.value)?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for StreamsGroupMetadataValue {
-        const NAME: &'static str = "StreamsGroupMetadataValue";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 0;
-    }
+    impl_message!(StreamsGroupMetadataValue, 0..=0);
 }

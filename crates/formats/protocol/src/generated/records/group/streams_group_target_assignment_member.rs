@@ -4,11 +4,7 @@ pub use key::StreamsGroupTargetAssignmentMemberKey;
 pub use value::{StreamsGroupTargetAssignmentMemberValue, TaskIds};
 
 pub mod key {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `StreamsGroupTargetAssignmentMemberKey`, versions 0.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -43,19 +39,11 @@ pub mod key {
         }
     }
 
-    impl Message for StreamsGroupTargetAssignmentMemberKey {
-        const NAME: &'static str = "StreamsGroupTargetAssignmentMemberKey";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 0;
-    }
+    impl_message!(StreamsGroupTargetAssignmentMemberKey, 0..=0);
 }
 
 pub mod value {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `StreamsGroupTargetAssignmentMemberValue`, versions 0.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -112,7 +100,7 @@ pub mod value {
                 &self.warmup_tasks,
                 version,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -138,14 +126,10 @@ pub mod value {
         fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
             writer.text("TaskIds.SubtopologyId", true, &self.subtopology_id)?;
             writer.values("TaskIds.Partitions", true, &self.partitions)?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for StreamsGroupTargetAssignmentMemberValue {
-        const NAME: &'static str = "StreamsGroupTargetAssignmentMemberValue";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 0;
-    }
+    impl_message!(StreamsGroupTargetAssignmentMemberValue, 0..=0);
 }

@@ -4,11 +4,7 @@ pub use key::StreamsGroupTargetAssignmentMetadataKey;
 pub use value::StreamsGroupTargetAssignmentMetadataValue;
 
 pub mod key {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `StreamsGroupTargetAssignmentMetadataKey`, versions 0.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -35,19 +31,11 @@ pub mod key {
         }
     }
 
-    impl Message for StreamsGroupTargetAssignmentMetadataKey {
-        const NAME: &'static str = "StreamsGroupTargetAssignmentMetadataKey";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 0;
-    }
+    impl_message!(StreamsGroupTargetAssignmentMetadataKey, 0..=0);
 }
 
 pub mod value {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `StreamsGroupTargetAssignmentMetadataValue`, versions 0.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -89,9 +77,5 @@ pub mod value {
         }
     }
 
-    impl Message for StreamsGroupTargetAssignmentMetadataValue {
-        const NAME: &'static str = "StreamsGroupTargetAssignmentMetadataValue";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 0;
-    }
+    impl_message!(StreamsGroupTargetAssignmentMetadataValue, 0..=0);
 }

@@ -4,11 +4,7 @@ pub use key::StreamsGroupTopologyKey;
 pub use value::{CopartitionGroup, StreamsGroupTopologyValue, Subtopology, TopicConfig, TopicInfo};
 
 pub mod key {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `StreamsGroupTopologyKey`, versions 0.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -30,19 +26,11 @@ pub mod key {
         }
     }
 
-    impl Message for StreamsGroupTopologyKey {
-        const NAME: &'static str = "StreamsGroupTopologyKey";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 0;
-    }
+    impl_message!(StreamsGroupTopologyKey, 0..=0);
 }
 
 pub mod value {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `StreamsGroupTopologyValue`, versions 0.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -71,7 +59,7 @@ pub mod value {
                 &self.subtopologies,
                 version,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -144,7 +132,7 @@ pub mod value {
                 &self.copartition_groups,
                 version,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -183,7 +171,7 @@ pub mod value {
                 true,
                 &self.repartition_source_topics,
             )?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -209,7 +197,7 @@ pub mod value {
         fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
             writer.text("TopicConfig.key", true, &self.key)?;
             writer.text("TopicConfig.value", true, &self.value)?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
@@ -243,14 +231,10 @@ pub mod value {
             writer.i32(self.partitions);
             writer.i16(self.replication_factor);
             writer.structs("TopicInfo.TopicConfigs", true, &self.topic_configs, version)?;
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for StreamsGroupTopologyValue {
-        const NAME: &'static str = "StreamsGroupTopologyValue";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 0;
-    }
+    impl_message!(StreamsGroupTopologyValue, 0..=0);
 }

@@ -1,8 +1,6 @@
 //! Records of __share_group_state.
 
-/// Record type 0 of __share_group_state.
 pub mod share_snapshot;
-/// Record type 1 of __share_group_state.
 pub mod share_update;
 use bytes::Bytes;
 use codec::{DecodeError, EncodeError, Message, Problem, Reader};

@@ -4,11 +4,7 @@ pub use key::ShareSnapshotKey;
 pub use value::{ShareSnapshotValue, StateBatch};
 
 pub mod key {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `ShareSnapshotKey`, versions 0.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -38,19 +34,11 @@ pub mod key {
         }
     }
 
-    impl Message for ShareSnapshotKey {
-        const NAME: &'static str = "ShareSnapshotKey";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 0;
-    }
+    impl_message!(ShareSnapshotKey, 0..=0);
 }
 
 pub mod value {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `ShareSnapshotValue`, versions 0.
     #[derive(Clone, Debug, PartialEq)]
@@ -165,14 +153,10 @@ pub mod value {
             writer.i64(self.last_offset);
             writer.i8(self.delivery_state);
             writer.i16(self.delivery_count);
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for ShareSnapshotValue {
-        const NAME: &'static str = "ShareSnapshotValue";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 0;
-    }
+    impl_message!(ShareSnapshotValue, 0..=0);
 }

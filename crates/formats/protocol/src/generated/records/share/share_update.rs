@@ -4,11 +4,7 @@ pub use key::ShareUpdateKey;
 pub use value::{ShareUpdateValue, StateBatch};
 
 pub mod key {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `ShareUpdateKey`, versions 0.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -38,19 +34,11 @@ pub mod key {
         }
     }
 
-    impl Message for ShareUpdateKey {
-        const NAME: &'static str = "ShareUpdateKey";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 0;
-    }
+    impl_message!(ShareUpdateKey, 0..=0);
 }
 
 pub mod value {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `ShareUpdateValue`, versions 0.
     #[derive(Clone, Debug, PartialEq)]
@@ -150,14 +138,10 @@ pub mod value {
             writer.i64(self.last_offset);
             writer.i8(self.delivery_state);
             writer.i16(self.delivery_count);
-            writer.uvarint(0);
+            writer.empty_tags();
             Ok(())
         }
     }
 
-    impl Message for ShareUpdateValue {
-        const NAME: &'static str = "ShareUpdateValue";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 0;
-    }
+    impl_message!(ShareUpdateValue, 0..=0);
 }

@@ -1,6 +1,5 @@
 //! Records of __transaction_state.
 
-/// Record type 0 of __transaction_state.
 pub mod transaction_log;
 use bytes::Bytes;
 use codec::{DecodeError, EncodeError, Message, Problem, Reader};

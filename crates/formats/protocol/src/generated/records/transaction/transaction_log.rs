@@ -4,11 +4,7 @@ pub use key::TransactionLogKey;
 pub use value::{PartitionsSchema, TransactionLogValue};
 
 pub mod key {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `TransactionLogKey`, versions 0.
     #[derive(Clone, Debug, PartialEq, Default)]
@@ -34,19 +30,11 @@ pub mod key {
         }
     }
 
-    impl Message for TransactionLogKey {
-        const NAME: &'static str = "TransactionLogKey";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 0;
-    }
+    impl_message!(TransactionLogKey, 0..=0);
 }
 
 pub mod value {
-    use bytes::Bytes;
-    use codec::{
-        DecodeError, EncodeError, Message, Problem, Reader, Records, Struct, Text, Writer, required,
-    };
-    use types::Uuid;
+    use codec::prelude::*;
 
     /// The message `TransactionLogValue`, versions 0-1.
     #[derive(Clone, Debug, PartialEq)]
@@ -143,23 +131,14 @@ pub mod value {
             let flexible = version >= 1;
             writer.i64(self.producer_id);
             if !(version >= 1) && self.previous_producer_id != -1 {
-                return Err(EncodeError::NotInVersion {
-                    field: "TransactionLogValue.PreviousProducerId",
-                    version,
-                });
+                return not_in_version("TransactionLogValue.PreviousProducerId", version);
             }
             if !(version >= 1) && self.next_producer_id != -1 {
-                return Err(EncodeError::NotInVersion {
-                    field: "TransactionLogValue.NextProducerId",
-                    version,
-                });
+                return not_in_version("TransactionLogValue.NextProducerId", version);
             }
             writer.i16(self.producer_epoch);
             if !(version >= 1) && self.next_producer_epoch != -1 {
-                return Err(EncodeError::NotInVersion {
-                    field: "TransactionLogValue.NextProducerEpoch",
-                    version,
-                });
+                return not_in_version("TransactionLogValue.NextProducerEpoch", version);
             }
             writer.i32(self.transaction_timeout_ms);
             writer.i8(self.transaction_status);
@@ -172,10 +151,7 @@ pub mod value {
             writer.i64(self.transaction_last_update_timestamp_ms);
             writer.i64(self.transaction_start_timestamp_ms);
             if !(version >= 1) && self.client_transaction_version != 0 {
-                return Err(EncodeError::NotInVersion {
-                    field: "TransactionLogValue.ClientTransactionVersion",
-                    version,
-                });
+                return not_in_version("TransactionLogValue.ClientTransactionVersion", version);
             }
             if flexible {
                 let count = writer.begin_tags();
@@ -219,9 +195,7 @@ pub mod value {
             let mut value = Self::default();
             value.topic = reader.text("PartitionsSchema.Topic", flexible)?;
             value.partition_ids = reader.values("PartitionsSchema.PartitionIds", flexible)?;
-            if flexible {
-                reader.skip_tags("PartitionsSchema")?;
-            }
+            reader.skip_tags_if(flexible, "PartitionsSchema")?;
             Ok(value)
         }
 
@@ -233,16 +207,10 @@ pub mod value {
                 flexible,
                 &self.partition_ids,
             )?;
-            if flexible {
-                writer.uvarint(0);
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }
 
-    impl Message for TransactionLogValue {
-        const NAME: &'static str = "TransactionLogValue";
-        const LOWEST_VERSION: i16 = 0;
-        const HIGHEST_VERSION: i16 = 1;
-    }
+    impl_message!(TransactionLogValue, 0..=1);
 }
