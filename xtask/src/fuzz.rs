@@ -2,14 +2,13 @@
 
 use std::fmt::Write as _;
 use std::io::{BufRead, BufReader};
-use std::process::{Command, Stdio};
+use std::process::Stdio;
 
-use devtools::{root, today, write_report};
+use devtools::{build, today, write_report};
 
 /// Builds and runs the fuzzer. Writes a report after a successful run of all targets.
 pub(crate) fn run(arguments: &[String]) -> Result<(), String> {
-    let mut child = Command::new(env!("CARGO"))
-        .current_dir(root())
+    let mut child = build::cargo()
         .args([
             "run",
             "--quiet",

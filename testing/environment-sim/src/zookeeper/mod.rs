@@ -294,12 +294,6 @@ impl SimZookeeper {
         self.tree.paths().cloned().collect()
     }
 
-    /// Returns the session ID that a client believes it has.
-    #[must_use]
-    pub fn session_of(&self, client: ZookeeperClientId) -> Option<i64> {
-        self.clients.get(&client).and_then(Client::session)
-    }
-
     /// Commits a write outside of any session, like an operator with a ZooKeeper shell.
     pub fn write_as_operator(
         &mut self,

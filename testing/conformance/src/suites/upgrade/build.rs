@@ -1,7 +1,6 @@
 //! Builds the binary of an earlier commit.
 
 use std::path::Path;
-use std::process::Command;
 
 use crate::harness::brokers::BrokerKind;
 use crate::harness::process::{Output, Run};
@@ -55,7 +54,7 @@ fn unpack(commit: &str, source: &Path) -> Result<(), Failure> {
 /// Builds the commit in a separate target directory. In a shared one, Cargo would wrongly reuse the
 /// artifacts of the current sources.
 fn build(commit: &str, source: &Path) -> Result<(), Failure> {
-    let built = Command::new(env!("CARGO"))
+    let built = devtools::build::cargo()
         .current_dir(source)
         .env("CARGO_TARGET_DIR", source.join("target"))
         .env("HIGHWATER_COMMIT", commit)
